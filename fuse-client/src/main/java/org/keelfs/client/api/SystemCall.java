@@ -176,6 +176,17 @@ public record SystemCall(String registers) {
         return number() >= 0 && number() != OPEN_BY_HANDLE_AT;
     }
 
+    /** Whether a thread has exited, or is known to be asleep outside this call. Never waits. */
+    public static boolean hasLeft(int thread, SystemCall call) {
+        Path directory = Path.of("/proc/" + thread);
+        try {
+            String state = Files.readString(directory.resolve("syscall")).strip();
+            return !state.startsWith("running") && !call.mayBe(new SystemCall(state));
+        } catch (IOException _) {
+            return Files.notExists(directory);
+        }
+    }
+
     /**
      * Returns whether both may be the same invocation. Two iterations of a loop can also look
      * identical.

@@ -19,6 +19,7 @@ import org.keelfs.client.activity.Activity;
 import org.keelfs.client.activity.Inspector;
 import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.api.RequestGate;
+import org.keelfs.client.api.SystemCall;
 import org.keelfs.client.lease.KernelCache;
 import org.keelfs.fuse.kernel.protocol.Opcode;
 import org.slf4j.Logger;
@@ -188,6 +189,7 @@ public final class KernelMount extends MountLife {
                         : mount(options.within(fileSystem.privileges()));
         onMounted();
         watch(requests::interruptKilled);
+        watch(() -> requests.retries.sweep(SystemCall::hasLeft));
         if (connection instanceof KernelConnection known) {
             onServed(known.mounted());
             Mounting.setReadAhead(known.mounted(), options.readAheadKb());

@@ -108,7 +108,7 @@ final class Serving {
             x.replyError(Errno.EIO);
             return;
         }
-        requests.retries.onRequest(x.pid(), x.sinceNs());
+
         if (!tryServe(x)) {
             try {
                 move(x);
@@ -166,7 +166,7 @@ final class Serving {
     }
 
     private void beforeAnswer(Exchange x, @Nullable Errno errno) {
-        requests.retries.onAnswer(x.pid(), x.opcode(), errno == Errno.ESTALE, x.sinceNs());
+        requests.retries.onAnswer(x.pid(), x.opcode(), errno == Errno.ESTALE);
         if (CallTrace.PROCESS.isOn()) {
             TracedRequests.add(x, errno);
         }

@@ -3,6 +3,8 @@ package org.keelfs.fuse.kernel;
 import java.util.Comparator;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BiPredicate;
 import java.util.function.IntFunction;
 import org.keelfs.client.api.SystemCall;
 import org.keelfs.fuse.kernel.protocol.Opcode;
@@ -13,22 +15,20 @@ import org.keelfs.fuse.kernel.protocol.Opcode;
  * application. It sees all replies, so it does not matter where an ESTALE came from or which
  * directory it concerned. Thread-safe.
  *
- * <p>FUSE does not report where a system call ends. A retry is considered over after a request that
- * does the call's actual work, when the thread is in another system call, or after {@link
- * #OUTSIDE_NS}.
+ * <p>FUSE does not report where a system call ends. A retry is over after a request that does the
+ * call's actual work, or when the thread is seen outside that system call. No timeout applies,
+ * because a retry may wait for a directory's lock for any length of time.
  */
 final class StaleRetries {
     /**
-     * The longest time that a retry is assumed to spend outside its requests, for example waiting
-     * for a directory's lock.
+     * Each entry takes about 200 bytes. If more threads are in a retry, the oldest is forgotten.
      */
-    static final long OUTSIDE_NS = 10_000_000_000L;
+    static final int THREADS_MAX = 32_768;
 
-    private static final int THREADS_MAX = 4_096;
-
-    private record Retry(SystemCall call, long untilNs) {}
+    private record Retry(SystemCall call, long number) {}
 
     private final Map<Integer, Retry> retries = new ConcurrentHashMap<>();
+    private final AtomicLong lastNumber = new AtomicLong();
     private final IntFunction<SystemCall> calls;
 
     /**
@@ -38,29 +38,21 @@ final class StaleRetries {
         this.calls = calls;
     }
 
-    /**
-     * Called just before the reply to a request, while its thread is still waiting.
-     *
-     * @param sinceNs {@link System#nanoTime} of the request's arrival
-     */
-    void onAnswer(int thread, int opcode, boolean stale, long sinceNs) {
+    /** Called just before the reply to a request, while its thread is still waiting. */
+    void onAnswer(int thread, int opcode, boolean stale) {
         if (thread == 0 || isOnOpenFile(opcode)) {
             return;
         }
         if (stale) {
             if (retries.size() >= THREADS_MAX) {
                 retries.entrySet().stream()
-                        .min(Comparator.comparingLong(each -> each.getValue().untilNs - sinceNs))
+                        .min(Comparator.comparingLong(each -> each.getValue().number))
                         .ifPresent(oldest -> retries.remove(oldest.getKey()));
             }
-            retries.put(thread, new Retry(calls.apply(thread), System.nanoTime() + OUTSIDE_NS));
-        } else if (retries.get(thread) instanceof Retry retry) {
-            if (mayPrecedeWork(opcode) && retry.call.mayBe(calls.apply(thread))) {
-                retries.put(
-                        thread, new Retry(retry.call, retry.untilNs + System.nanoTime() - sinceNs));
-            } else {
-                retries.remove(thread);
-            }
+            retries.put(thread, new Retry(calls.apply(thread), lastNumber.incrementAndGet()));
+        } else if (retries.get(thread) instanceof Retry retry
+                && !(mayPrecedeWork(opcode) && retry.call.mayBe(calls.apply(thread)))) {
+            retries.remove(thread);
         }
     }
 
@@ -84,11 +76,19 @@ final class StaleRetries {
         return opcode == Opcode.READ || opcode == Opcode.WRITE || opcode == Opcode.FLUSH;
     }
 
-    /** A request has arrived. */
-    void onRequest(int thread, long nowNs) {
-        if (retries.get(thread) instanceof Retry retry && nowNs - retry.untilNs > 0) {
-            retries.remove(thread);
-        }
+    /**
+     * Forgets the retries that have ended without a request, such as that of a stat(2). The next
+     * iteration of a loop would look like the same call.
+     *
+     * @param hasLeft whether a thread is known to be outside this call
+     */
+    void sweep(BiPredicate<Integer, SystemCall> hasLeft) {
+        retries.forEach(
+                (thread, retry) -> {
+                    if (hasLeft.test(thread, retry.call)) {
+                        retries.remove(thread, retry);
+                    }
+                });
     }
 
     /** Whether the kernel would repeat the present call of this thread after ESTALE. */

@@ -1,8 +1,11 @@
 package org.keelfs.fuse.kernel;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
+import java.io.IOException;
 import org.junit.jupiter.api.Test;
 import org.keelfs.client.api.SystemCall;
 import org.keelfs.fuse.kernel.protocol.Opcode;
@@ -12,7 +15,7 @@ final class StaleRetriesTest {
     private final StaleRetries retries = new StaleRetries(_ -> call);
 
     private void answer(int opcode, boolean stale) {
-        retries.onAnswer(7, opcode, stale, System.nanoTime());
+        retries.onAnswer(7, opcode, stale);
     }
 
     @Test
@@ -29,16 +32,41 @@ final class StaleRetriesTest {
         assertTrue(retries.repeats(7));
     }
 
-    /** Each request may wait for a server that restarts. */
+    /** A rename may wait for the kernel's locks for any length of time, without a request. */
     @Test
-    void onlyTheTimeBetweenRequestsEndsARetry() {
-        long longNs = 2 * StaleRetries.OUTSIDE_NS;
+    void aRetryLastsUntilItsThreadIsSeenOutsideTheCall() {
         answer(Opcode.GETATTR, true);
-        retries.onAnswer(7, Opcode.LOOKUP, false, System.nanoTime() - longNs);
-        retries.onRequest(7, System.nanoTime() + longNs);
+        retries.sweep((_, _) -> false);
+        answer(Opcode.LOOKUP, false);
         assertFalse(retries.repeats(7));
-        retries.onRequest(7, System.nanoTime() + 2 * longNs);
+        retries.sweep((thread, _) -> thread == 7);
         assertTrue(retries.repeats(7));
+    }
+
+    @Test
+    void aSleepingThreadIsInItsCallUntilItExits() throws IOException, InterruptedException {
+        Process cat = new ProcessBuilder("cat").start();
+        int thread = (int) cat.pid();
+        try (var input = cat.getOutputStream()) {
+            input.write('x');
+            input.flush();
+            assertEquals('x', cat.getInputStream().read());
+            SystemCall read = SystemCall.of(thread);
+            assumeFalse(read.equals(SystemCall.UNKNOWN), "this process may not trace its child");
+            assertFalse(SystemCall.hasLeft(thread, read));
+            assertTrue(SystemCall.hasLeft(thread, new SystemCall("82 0x1")));
+        }
+        cat.waitFor();
+        assertTrue(SystemCall.hasLeft(thread, SystemCall.UNKNOWN));
+    }
+
+    @Test
+    void onlyTheOldestOfTooManyRetriesIsForgotten() {
+        for (int thread = 1; thread <= StaleRetries.THREADS_MAX + 1; thread++) {
+            retries.onAnswer(thread, Opcode.GETATTR, true);
+        }
+        assertTrue(retries.repeats(1));
+        assertFalse(retries.repeats(2));
     }
 
     @Test
