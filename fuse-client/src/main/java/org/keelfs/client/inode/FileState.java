@@ -10,6 +10,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.base.LockOrder;
 import org.keelfs.base.RankedLock;
 import org.keelfs.base.WaitRank;
+import org.keelfs.client.inode.Handles.FileHandle;
 import org.keelfs.client.kernel.KernelAttributes;
 import org.keelfs.client.kernel.KernelPages;
 import org.keelfs.client.restart.Fact;
@@ -125,6 +126,26 @@ public final class FileState implements AutoCloseable {
         pages.onOpen(writable, cached);
     }
 
+    /** Records a new handle of an application. */
+    public void onOpen(FileHandle handle) {
+        onOpen(handle.isWritable(), handle.cached);
+        boolean isEmpty = owned instanceof OwnedFile file && file.size() == 0;
+        if (handle.cached && !isEmpty) {
+            pages.onFilled(); // The kernel keeps pages for longer than this state lives.
+        }
+        if (handle.isMappable()) {
+            pages.onMappableOpened();
+        }
+    }
+
+    /** Like {@link #onRelease(boolean, boolean)}, for the handle of an application. */
+    public boolean onRelease(FileHandle handle) {
+        if (handle.isMappable()) {
+            pages.onMappableReleased();
+        }
+        return onRelease(handle.isWritable(), handle.cached);
+    }
+
     /**
      * Records the release of a handle. Returns whether it was the last handle of a pinned file,
      * which the caller must now unpin.
@@ -145,7 +166,7 @@ public final class FileState implements AutoCloseable {
 
     /** Whether a mapped page may have changes that the kernel has not sent yet. Any thread. */
     public boolean mayHaveDirtyPages() {
-        return pages.areMapped() || (handles.isOpenForWriting() && pages.fills() > 0);
+        return pages.mayBeDirty();
     }
 
     /**
@@ -282,7 +303,7 @@ public final class FileState implements AutoCloseable {
                         .setInode(inode.value())
                         .setUnnamedBytes(handles.unnamedBytes)
                         .setMapped(pages.areMapped())
-                        .setFilled(pages.fills() > 0)
+                        .setFilled(pages.wereFilled())
                         .setWrittenBack(pages.wereWrittenBack);
         return owned instanceof OwnedFile file ? described.setOwned(file.describe()) : described;
     }

@@ -70,6 +70,11 @@ public final class Handles {
             return (flags & OpenFlags.DIRECT) != 0;
         }
 
+        /** Whether the handle allows a shared, writable mapping (mmap(2)). */
+        public boolean isMappable() {
+            return (flags & OpenFlags.ACCESS_MASK) == OpenFlags.READ_WRITE;
+        }
+
         public boolean isWritable() {
             return (flags & OpenFlags.ACCESS_MASK) != OpenFlags.READ_ONLY;
         }

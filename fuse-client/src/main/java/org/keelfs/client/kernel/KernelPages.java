@@ -50,6 +50,15 @@ public final class KernelPages {
 
     private volatile boolean mapped;
 
+    /** Whether any page may have got into the page cache: by READ, by write(2), or earlier. */
+    private volatile boolean filled;
+
+    /** Number of handles that are open for reading and writing, as a writable mapping needs. */
+    private final AtomicInteger mappableHandles = new AtomicInteger();
+
+    /** All stores into mappings before this {@link System#nanoTime} are on the storage nodes. */
+    private final AtomicLong storedUntilNs = new AtomicLong(System.nanoTime());
+
     /** Whether a process that has crashed may have left mapped pages, until they are dropped. */
     public volatile boolean areInherited;
 
@@ -96,6 +105,35 @@ public final class KernelPages {
         }
     }
 
+    /** Counts a new handle through which applications can modify a mapping. */
+    public void onMappableOpened() {
+        if (mappableHandles.getAndIncrement() == 0) {
+            onStoredUntil(System.nanoTime());
+        }
+    }
+
+    public void onMappableReleased() {
+        mappableHandles.decrementAndGet();
+    }
+
+    /** Notes that the kernel may have a page for which it has sent no READ to this object. */
+    public void onFilled() {
+        filled = true;
+    }
+
+    /** Whether a mapping may have been modified. A cached page is mapped without any request. */
+    public boolean mayBeDirty() {
+        return areMapped() || (filled && mappableHandles.get() > 0);
+    }
+
+    public long storedUntilNs() {
+        return storedUntilNs.get();
+    }
+
+    public void onStoredUntil(long nanoTime) {
+        storedUntilNs.accumulateAndGet(nanoTime, (old, now) -> now - old > 0 ? now : old);
+    }
+
     private synchronized void count(boolean writable, boolean cached, int handles) {
         if (cached) {
             cachedHandles += handles;
@@ -119,6 +157,7 @@ public final class KernelPages {
      * must have mapped the file.
      */
     public void onPageUsed() {
+        filled = true;
         if (cachedHandles == 0) {
             mapped = true;
         }
@@ -127,7 +166,11 @@ public final class KernelPages {
     /** Takes over what the previous process of this mount knew of the pages. */
     public void inherit(boolean wereMapped, boolean wereFilled) {
         mapped = wereMapped;
-        fills.set(wereFilled ? 1 : 0);
+        filled |= wereFilled;
+    }
+
+    public boolean wereFilled() {
+        return filled;
     }
 
     public boolean areMapped() {

@@ -53,6 +53,11 @@ public record RootedKernelCache(KernelCache kernel, UnaryOperator<InodeId> nodei
     }
 
     @Override
+    public boolean killIfMapping(int thread, InodeId inode) {
+        return kernel.killIfMapping(thread, out(inode));
+    }
+
+    @Override
     public boolean repeatsAfterStale(int thread) {
         return kernel.repeatsAfterStale(thread);
     }

@@ -123,6 +123,14 @@ public interface KernelCache {
         return false;
     }
 
+    /**
+     * Sends SIGKILL to the process of a thread that is waiting for a reply, if it has a shared,
+     * writable mapping of this file. Returns whether it did.
+     */
+    default boolean killIfMapping(int thread, InodeId inode) {
+        return false;
+    }
+
     /** For adapters without a kernel cache. */
     KernelCache NONE = new KernelCache() {};
 }

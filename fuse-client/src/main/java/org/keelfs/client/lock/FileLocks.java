@@ -81,6 +81,11 @@ public final class FileLocks {
         }
     }
 
+    /** Whether {@link #check} fails for this handle. */
+    public boolean isLost(long handle) {
+        return inodes.isLost(handle);
+    }
+
     /** Receives notices about locks, and changes of the session. */
     public LockedInodes events() {
         return inodes;

@@ -36,7 +36,8 @@ final class LockHolders {
      */
     void onRelease(LockOwner owner, boolean keepsSome) {
         Holder holder = keepsSome ? holders.get(owner) : holders.remove(owner);
-        if (holder == null || !holder.job.hasChangedSince(holder.sinceNs)) {
+        // Nothing tells the mount of a store into a mapped page.
+        if (holder == null || !(holder.exclusive || holder.job.hasChangedSince(holder.sinceNs))) {
             return;
         }
         var lock =

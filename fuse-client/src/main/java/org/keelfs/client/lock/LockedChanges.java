@@ -38,6 +38,9 @@ public interface LockedChanges {
      */
     void store(ReleasedLock lock);
 
+    /** Begins to store the mapped pages that may have been changed under this lock. */
+    default void storeMappedPagesLater(ReleasedLock lock) {}
+
     /**
      * The job has lost the locks that it holds through this handle, and must change nothing more.
      */

@@ -402,6 +402,10 @@ final class LockedInode {
         return op instanceof LockOp.Unlock unlock && unlock.range().owner().equals(owner);
     }
 
+    List<Long> lockingHandles() {
+        return byHandle.keySet().stream().filter(this::isLocking).toList();
+    }
+
     boolean isLocking(long handle) {
         return byHandle.getOrDefault(handle, Set.of()).stream().anyMatch(own::holdsAny);
     }

@@ -93,6 +93,15 @@ public final class LockedInodes {
         lostHandles.add(handle);
     }
 
+    /** Like {@link #markLost}, for each handle through which this file is locked. Never waits. */
+    public void markAllLost(InodeId id) {
+        if (find(id) instanceof LockedInode s) {
+            synchronized (s) {
+                s.lockingHandles().forEach(this::markLost);
+            }
+        }
+    }
+
     // ---- restarts ----
 
     /**
@@ -408,7 +417,7 @@ public final class LockedInodes {
      */
     public void sweep() {
         for (LockedInode s : inodes.values()) {
-            var _ = barrier.unsaved(s);
+            barrier.sweep(s);
             synchronized (s) {
                 s.updateRecord();
             }

@@ -31,6 +31,12 @@ final class UnlockBarrier {
      */
     private static final int POLLS_MAX = 40;
 
+    /**
+     * Time after a lock's last release at which the mapped pages under it are stored, so that the
+     * lock can be forgotten. That empties the page cache of those files, so a busy job is spared.
+     */
+    private static final long IDLE_NS = 5_000_000_000L;
+
     private final MetadataSession session;
     private final Executor blocking;
     private volatile LockedChanges changes = LockedChanges.NONE;
@@ -62,6 +68,13 @@ final class UnlockBarrier {
             s.holders.forget(isSaved.getOrDefault(true, List.of()));
         }
         return isSaved.getOrDefault(false, List.of());
+    }
+
+    /** Forgets the released locks whose changes are saved. Called periodically. Never waits. */
+    void sweep(LockedInode s) {
+        unsaved(s).stream()
+                .filter(lock -> System.nanoTime() - lock.untilNs() > IDLE_NS)
+                .forEach(changes::storeMappedPagesLater);
     }
 
     /**

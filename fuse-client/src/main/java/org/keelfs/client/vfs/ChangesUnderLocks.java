@@ -5,6 +5,7 @@ import java.util.Set;
 import java.util.stream.Gatherers;
 import java.util.stream.Stream;
 import org.keelfs.client.api.Job;
+import org.keelfs.client.inode.FileState;
 import org.keelfs.client.inode.WriteBacks;
 import org.keelfs.client.job.Jobs;
 import org.keelfs.client.lock.LockedChanges;
@@ -15,19 +16,21 @@ import org.keelfs.namespace.Replay;
 import org.keelfs.namespace.WriteBackCommand;
 
 /**
- * Finds the changes that a job has made while holding a file lock, in the write buffer and in the
- * command queue, so that they can be stored before the lock is released, or discarded if it is
- * lost.
+ * Finds the changes that a job has made while holding a file lock, in mapped pages, the write
+ * buffer and the command queue, so that they can be stored before the lock is released, or
+ * discarded if it is lost.
  */
-record ChangesUnderLocks(VfsParts parts, WriteBacks writeBacks, Jobs jobs, LostChanges lost)
+record ChangesUnderLocks(
+        VfsParts parts, WriteBacks writeBacks, MappedPages pages, Jobs jobs, LostChanges lost)
         implements LockedChanges {
     /** Maximum number of small files whose layouts are requested in one call. */
     private static final int TOGETHER_MAX = 512;
 
     @Override
     public List<InodeId> unsaved(ReleasedLock lock) {
-        // A pending size moves from its file into the command queue, so the files must be examined
-        // first.
+        // A page moves into the write buffer, and a pending size into the command queue, so they
+        // must be examined in this order.
+        List<InodeId> mapped = mappedUnder(lock).stream().map(state -> state.inode).toList();
         Set<InodeId> written = Set.copyOf(writtenUnder(lock));
         List<InodeId> dirty = written.stream().filter(parts.writers()::hasDirtyData).toList();
         Stream<InodeId> queued =
@@ -40,7 +43,23 @@ record ChangesUnderLocks(VfsParts parts, WriteBacks writeBacks, Jobs jobs, LostC
                                                 : lock.covers(
                                                         each.job(), each.sinceNs(), each.sinceNs()))
                         .flatMap(QueuedCommand::written);
-        return Stream.concat(dirty.stream(), queued).toList();
+        return Stream.of(mapped.stream(), dirty.stream(), queued).flatMap(each -> each).toList();
+    }
+
+    /** The files whose pages may have stores from before the release. That needs WRITE. */
+    private List<FileState> mappedUnder(ReleasedLock lock) {
+        if (!lock.exclusive()) {
+            return List.of();
+        }
+        return lost.mappedBy(lock.job()).stream()
+                .filter(state -> state.ownedOrNull() != null)
+                .filter(state -> lock.untilNs() - state.pages.storedUntilNs() > 0)
+                .toList();
+    }
+
+    @Override
+    public void storeMappedPagesLater(ReleasedLock lock) {
+        mappedUnder(lock).forEach(pages::storeLater);
     }
 
     private List<InodeId> writtenUnder(ReleasedLock lock) {
@@ -50,6 +69,7 @@ record ChangesUnderLocks(VfsParts parts, WriteBacks writeBacks, Jobs jobs, LostC
 
     @Override
     public void store(ReleasedLock lock) {
+        mappedUnder(lock).forEach(pages::store);
         List<InodeId> files =
                 writtenUnder(lock).stream().filter(parts.writers()::hasDirtyData).toList();
         if (files.size() > 1) {

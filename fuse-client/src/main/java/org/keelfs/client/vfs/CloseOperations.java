@@ -109,7 +109,7 @@ final class CloseOperations {
             if (state.pages.mayExist()) {
                 leases.onCachedHandleClosing(inode);
             }
-            unpin = state.onRelease(open.isWritable(), open.cached);
+            unpin = state.onRelease(open);
         }
         if (unpin) {
             kept.unpinClosed(inode);

@@ -449,10 +449,14 @@ final class FileOperations {
             // A locked state accepts no new lease grant, so a lost session makes the write fail.
             if (write.fromPageCache() && (state.pages.stale.get() > 0 || call.job().isStopped())) {
                 state.errors.add(Errno.EIO);
+                locks.onMappedPageLost(inode);
                 throw new FsException(
                         Errno.EIO, inode + ": a mapped page is lost in a conflict or a crash");
             }
             beforeWrite(call, state, handle);
+            if (stateOfDirect(handle) == null) {
+                state.pages.onFilled();
+            }
             long at = write.append() ? state.owned().size() : write.offset();
             if (at != write.offset() && state.pages.mayExist()) {
                 // The reply must wait until the kernel has dropped its old size.

@@ -84,7 +84,8 @@ final class FileWriters {
             return;
         }
         long nowNs = System.nanoTime();
-        long firstNs = nowNs;
+        // The store into a page that the kernel writes back may be much older.
+        long firstNs = call.pid() == 0 && hasJob ? state.pages.storedUntilNs() : nowNs;
         List<Writes> next = new ArrayList<>(1);
         boolean wasSaved = isSaved(state);
         if (hasJob && record.isKept()) {
@@ -92,7 +93,7 @@ final class FileWriters {
         }
         for (Writes earlier : wasSaved ? List.<Writes>of() : of(state.inode)) {
             if (earlier.job.equals(call.job())) {
-                firstNs = earlier.firstNs;
+                firstNs = earlier.firstNs - firstNs < 0 ? earlier.firstNs : firstNs;
             } else {
                 next.add(earlier);
             }

@@ -90,7 +90,7 @@ public final class Inheritance {
                 var handle =
                         new FileHandle(
                                 open.inode(), job, open.flags(), open.cached(), open.errorsSeen());
-                state.onOpen(handle.isWritable(), handle.cached);
+                state.onOpen(handle);
                 handles.put(open.handle(), handle);
             }
         }

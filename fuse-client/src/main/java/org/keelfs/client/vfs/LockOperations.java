@@ -8,6 +8,10 @@ import org.keelfs.base.Poll;
 import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.FileLock;
+import org.keelfs.client.inode.FileState;
+import org.keelfs.client.inode.FileStates;
+import org.keelfs.client.inode.WriteBacks;
+import org.keelfs.client.lease.KernelCache;
 import org.keelfs.client.lock.FileLocks;
 import org.keelfs.client.lock.RequestedLock;
 import org.keelfs.client.namespace.NamespaceWriter;
@@ -34,10 +38,22 @@ final class LockOperations {
 
     private final FileLocks locks;
     private final NamespaceWriter names;
+    private final FileStates states;
+    final MappedPages pages;
 
-    LockOperations(FileLocks locks, NamespaceWriter names) {
+    LockOperations(FileLocks locks, VfsParts parts, WriteBacks writeBacks, KernelCache kernel) {
         this.locks = locks;
-        this.names = names;
+        this.names = parts.writer();
+        this.states = parts.states();
+        this.pages = new MappedPages(parts, writeBacks, kernel);
+    }
+
+    /**
+     * Makes the handles that lock a file fail, because a store into its mapping is lost. Their
+     * applications must not build on the rest.
+     */
+    void onMappedPageLost(InodeId inode) {
+        locks.events().markAllLost(inode);
     }
 
     /** Throws EIO when a lock of this handle is lost. */
@@ -62,16 +78,56 @@ final class LockOperations {
         }
         RequestedLock want = want(call, inode, handle, owner, lock, waits);
         if (lock.type() == FileLock.Type.UNLOCK) {
-            if (!locks.tryUnlock(want)) {
-                call.beforeWait(WaitRank.OTHER_MOUNT);
-                locks.unlock(want);
-            }
+            unlock(call, want);
             return;
         }
         boolean mayRepeat = lock.flock() && !locks.isLocking(inode, handle);
         if (!locks.tryLock(want)) {
             beforeAsking(call, inode);
             lockAtServer(want, mayRepeat);
+        }
+    }
+
+    /**
+     * Releases a range. If other hosts lock the file too, its mapped pages are stored first, while
+     * the lock is still held.
+     */
+    private void unlock(Call call, RequestedLock range) {
+        if (locks.tryUnlock(range)) {
+            requireNoLoss(call, range, false);
+            return;
+        }
+        call.beforeWait(WaitRank.OTHER_MOUNT);
+        try {
+            storeMappedPages(call, range);
+        } finally {
+            locks.unlock(range);
+        }
+    }
+
+    private void storeMappedPages(Call call, RequestedLock range) {
+        if (states.ifPresent(range.inode()) instanceof FileState state
+                && state.mayHaveDirtyPages()) {
+            int errorsBefore = state.errors.count();
+            try {
+                pages.store(state);
+            } finally {
+                requireNoLoss(call, range, state.errors.count() > errorsBefore);
+            }
+        }
+    }
+
+    /**
+     * Kills a caller whose stores into a mapping of the locked file may be lost. An error would not
+     * stop it: SQLite ignores the result of an unlock, and reports its commit as successful.
+     */
+    private void requireNoLoss(Call call, RequestedLock range, boolean hasLostData) {
+        if ((hasLostData || locks.isLost(range.handle())) && call.job().canBeStopped()) {
+            call.beforeWait(WaitRank.OTHER_MOUNT);
+            FsException.require(
+                    !pages.killIfMapping(call.pid(), range.inode()),
+                    Errno.EIO,
+                    "stores into a mapped file are lost");
         }
     }
 

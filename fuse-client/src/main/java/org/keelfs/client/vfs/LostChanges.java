@@ -213,9 +213,9 @@ final class LostChanges implements ReplayTarget {
     }
 
     /** Returns the files whose mapped pages this job or its descendants may have modified. */
-    private List<FileState> mappedBy(Job job) {
+    List<FileState> mappedBy(Job job) {
         return handles.writable()
-                .filter(handle -> handle.job.isWithin(job))
+                .filter(handle -> handle.isMappable() && handle.job.isWithin(job))
                 .map(handle -> parts.states().ifPresent(handle.inode))
                 .filter(state -> state != null && state.mayHaveDirtyPages())
                 .distinct()

@@ -235,9 +235,10 @@ final class OpenOperations {
         if (!state.handles.isOpen()) {
             state.inKernel.onFirstOpen(contended ? () -> false : leases.watch(state.inode));
         }
-        state.onOpen(writes, cached);
+
         var handle =
                 new FileHandle(state.inode, call.job(), flags, cached, state.errors.toldBefore());
+        state.onOpen(handle);
         return new Opened(handles.add(handle), !direct, direct, direct);
     }
 

@@ -157,7 +157,7 @@ public final class Vfs implements FileSystem {
         VfsParts parts = parts(pins, session::execute);
         this.accessTimes =
                 new AccessTimes(access, clock, options.atimePolicy(), handles, reader, writeBacks);
-        this.locks = new LockOperations(fileLocks, writer);
+        this.locks = new LockOperations(fileLocks, parts, writeBacks, kernel);
         var freeSpace = new FreeSpace(data::isWaitingForSpace, meta::statfsAsync);
         this.attributes =
                 new AttributeOperations(
@@ -212,7 +212,7 @@ public final class Vfs implements FileSystem {
         var caches = new KernelAccess(kernel, notifier, blocking);
         var lost = new LostChanges(parts, jobs, handles, lockedInodes, recalls, caches);
         jobs.beforeStopEnds(lost::dropMappedPages);
-        lockedInodes.connect(new ChangesUnderLocks(parts, writeBacks, jobs, lost));
+        lockedInodes.connect(new ChangesUnderLocks(parts, writeBacks, locks.pages, jobs, lost));
         return new Resumption(parts, leaseReturns, lockedInodes, lost);
     }
 

@@ -192,6 +192,7 @@ public final class KernelMount extends MountLife {
         watch(() -> requests.retries.sweep(SystemCall::hasLeft));
         if (connection instanceof KernelConnection known) {
             onServed(known.mounted());
+            notifier.onMounted(known.mounted());
             Mounting.setReadAhead(known.mounted(), options.readAheadKb());
             var limit = new BackgroundLimit(known.mounted());
             watch(() -> limit.allowFor(requests.stalled()));

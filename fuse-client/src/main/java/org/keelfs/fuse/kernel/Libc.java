@@ -18,6 +18,7 @@ final class Libc {
     static final int SOCK_STREAM = 1;
     static final int F_SETFD = 2;
     static final int FD_CLOEXEC = 1;
+    static final int SIGKILL = 9;
 
     /**
      * The signatures of the man pages. Public only because the generated class is in another
@@ -73,6 +74,8 @@ final class Libc {
         int statx(int directory, String path, int flags, int mask, long result);
 
         int geteuid();
+
+        int kill(int pid, int signal);
 
         int memfd_create(String name, int flags);
 

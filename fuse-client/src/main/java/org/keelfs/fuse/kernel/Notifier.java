@@ -90,6 +90,7 @@ final class Notifier implements KernelCache {
     private final NativeBuffer attributesBuffer = new NativeBuffer(NativeBuffer.PAGE);
     private volatile @Nullable Device device;
     private volatile @Nullable Path mountPoint;
+    private volatile MountPoint.@Nullable Mounted mounted;
     private volatile boolean mapsDirectHandles;
     private volatile boolean canPrune;
 
@@ -110,6 +111,11 @@ final class Notifier implements KernelCache {
         mapsDirectHandles = negotiation.has(InitFlag.DIRECT_IO_ALLOW_MMAP);
         canPrune = negotiation.kernelMinor() >= Notify.PRUNE_MINOR;
         device = to;
+    }
+
+    /** Sets the mount, whose device number identifies its files in the mappings of processes. */
+    void onMounted(MountPoint.Mounted own) {
+        mounted = own;
     }
 
     /** Whether the file system is still mounted somewhere, and its connection is not aborted. */
@@ -198,6 +204,20 @@ final class Notifier implements KernelCache {
                                         each.directory.equals(directory)
                                                 && now - each.sinceNs > LOCKED_NS)
                 && !requests.mayLock(directory);
+    }
+
+    @Override
+    public boolean killIfMapping(int thread, InodeId inode) {
+        if (thread <= 0 || !(mounted instanceof MountPoint.Mounted own)) {
+            return false;
+        }
+        Supplier<Integer> killing =
+                () ->
+                        SharedMappings.exists(thread, own, inode)
+                                        && Libc.CALLS.kill(thread, Libc.SIGKILL) == 0
+                                ? 1
+                                : 0;
+        return run(() -> threads.start(killing)) == 1;
     }
 
     @Override

@@ -3,7 +3,6 @@ package org.keelfs.fuse.kernel;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import java.io.IOException;
 import org.junit.jupiter.api.Test;
@@ -52,7 +51,6 @@ final class StaleRetriesTest {
             input.flush();
             assertEquals('x', cat.getInputStream().read());
             SystemCall read = SystemCall.of(thread);
-            assumeFalse(read.equals(SystemCall.UNKNOWN), "this process may not trace its child");
             assertFalse(SystemCall.hasLeft(thread, read));
             assertTrue(SystemCall.hasLeft(thread, new SystemCall("82 0x1")));
         }

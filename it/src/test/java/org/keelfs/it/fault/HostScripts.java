@@ -94,6 +94,11 @@ serve() {
         run("python3 -B " + APPLICATIONS + "/each_step.py " + arguments);
     }
 
+    /** Runs {@code applications/sqlite_wal.py}, which interrupts a commit at each step. */
+    void runSqliteWal(String arguments) {
+        run("python3 -B " + APPLICATIONS + "/sqlite_wal.py " + arguments);
+    }
+
     void run(String script) {
         var variables = new HashMap<>(cluster.environment());
         variables.put("D", cluster.directory().toString());

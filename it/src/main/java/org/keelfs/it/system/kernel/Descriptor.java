@@ -127,6 +127,7 @@ public final class Descriptor implements AutoCloseable {
      *     the page then stays clean
      */
     public void store(long offset, Consumer<byte[]> change) {
+        kernel.mappedBy(inode).add(process.pid());
         try (Held _ = kernel.lockPages(inode, offset, offset + PAGE_BYTES)) {
             DirtyPage page = kernel.dirtyPages(inode).get(offset);
             if (page == null) {
@@ -136,6 +137,17 @@ public final class Descriptor implements AutoCloseable {
             if (page.bytes().length == PAGE_BYTES) {
                 kernel.dirtyPages(inode).put(offset, page);
             }
+        }
+    }
+
+    /**
+     * Stores into a page that the kernel has kept from an earlier read or write, so that the daemon
+     * sees no page fault.
+     */
+    public void storeIntoCached(long offset, byte[] page) {
+        kernel.mappedBy(inode).add(process.pid());
+        try (Held _ = kernel.lockPages(inode, offset, offset + PAGE_BYTES)) {
+            kernel.dirtyPages(inode).put(offset, new DirtyPage(page, handle));
         }
     }
 
@@ -213,11 +225,19 @@ public final class Descriptor implements AutoCloseable {
      * @param flock true for flock(2), false for fcntl(2)
      */
     public boolean lock(boolean flock, FileLock.Type type, boolean waits) {
-        var lock = new FileLock(flock, type, 0, Long.MAX_VALUE, process.pid());
+        return lock(new FileLock(flock, type, 0, Long.MAX_VALUE, process.pid()), waits);
+    }
+
+    /** Locks or unlocks one byte with fcntl(2), and waits for a conflicting lock. */
+    public void lockByte(long offset, FileLock.Type type) {
+        lock(new FileLock(false, type, offset, offset, process.pid()), true);
+    }
+
+    private boolean lock(FileLock lock, boolean waits) {
         try {
             process.tell(
                     inode,
-                    (waits ? "setlkw " : "setlk ") + type,
+                    (waits ? "setlkw " : "setlk ") + lock.type(),
                     (files, call) ->
                             files.setLock(call, inode, handle, process.pid(), lock, waits));
             return true;
@@ -237,6 +257,7 @@ public final class Descriptor implements AutoCloseable {
         }
         kernel.writeBack(inode);
         int owner = process.pid();
+        kernel.mappedBy(inode).remove(owner);
         try {
             process.tell(inode, "flush", (files, call) -> files.flush(call, inode, handle, owner));
         } finally {

@@ -6,8 +6,10 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
@@ -42,10 +44,16 @@ public final class KernelModel implements KernelCache {
         final IntervalLock writeBack = new IntervalLock();
 
         final TreeMap<Long, DirtyPage> dirty = new TreeMap<>();
+
+        /** The processes that have stored into a mapping. */
+        final Set<Integer> mappedBy = new HashSet<>();
     }
 
     final FuseConnection connection;
     final ProcessTree processes = new ProcessTree();
+
+    /** The processes to which the daemon has sent SIGKILL. */
+    final Set<Integer> killed = new HashSet<>();
 
     /** s_vfs_rename_mutex, for renames between directories. */
     final IntervalLock renames = new IntervalLock();
@@ -125,6 +133,10 @@ public final class KernelModel implements KernelCache {
         return cached(inode).writeBack.lock(true);
     }
 
+    Set<Integer> mappedBy(InodeId inode) {
+        return cached(inode).mappedBy;
+    }
+
     TreeMap<Long, DirtyPage> dirtyPages(InodeId inode) {
         return cached(inode).dirty;
     }
@@ -191,6 +203,16 @@ public final class KernelModel implements KernelCache {
     @Override
     public boolean checksOnlyPermissions(int thread, Runnable beforeWait) {
         return connection.isAsking(thread, "permission");
+    }
+
+    /** The process is only marked as killed. Its caller decides what to make of that. */
+    @Override
+    public boolean killIfMapping(int thread, InodeId inode) {
+        boolean maps = cached(inode).mappedBy.contains(thread);
+        if (maps) {
+            killed.add(thread);
+        }
+        return maps;
     }
 
     @Override

@@ -58,6 +58,11 @@ public final class UserProcess {
         return kernel.connection.isConnected();
     }
 
+    /** Whether the daemon has killed this process. */
+    public boolean isKilled() {
+        return kernel.killed.contains(pid);
+    }
+
     /** The files that are open. */
     public List<Descriptor> descriptors() {
         return descriptors;
