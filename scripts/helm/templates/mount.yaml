@@ -41,7 +41,7 @@ spec:
           args:
             - {{ printf "%s/mounts/volume" $dir | quote }}
             - -o
-            - {{ concat (list "nodev" (printf "state-dir=%s/state" $dir)) .Values.mount.options | join "," | quote }}
+            - {{ concat (list "nodev" "kill-on-lost-lock=true" (printf "state-dir=%s/state" $dir)) .Values.mount.options | join "," | quote }}
           env:
             # This file is not in a volume, so that a restarted container does not find it.
             - {name: KEELFS_READY_FILE, value: /tmp/ready}

@@ -89,7 +89,9 @@ function showHealth(view) {
   health.textContent = cluster.summary;
   health.className = cluster.healthy ? 'good' : cluster.replicated ? 'warn' : 'bad';
   document.title = `${cluster.healthy ? '' : '! '}Keelfs`;
-  list('attention', cluster.attention);
+  const stopped = cluster.busiestMounts.flatMap((mount) => mount.stoppedJobs.map((job) =>
+    `${mount.mount}: job ${job.job}${job.program ? ` (${job.program})` : ''} is stopped, because ${job.reason}`));
+  list('attention', [...cluster.attention, ...stopped.slice(0, ROWS_MAX)]);
   list('upgrade', cluster.upgrade.map(each => each.summary));
   const waits = cluster.busiestMounts.flatMap((mount) => mount.waits.map((wait) => `${mount.mount}: ${words(wait)}`));
   list('waiting', waits.length > ROWS_MAX ? [...waits.slice(0, ROWS_MAX), `${waits.length - ROWS_MAX} more: see the mounts below`] : waits);

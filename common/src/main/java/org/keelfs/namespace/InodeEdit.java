@@ -4,6 +4,8 @@ import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.schema.Counter;
 import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.InodeStamps;
+import org.keelfs.schema.MetadataFormat;
 import org.keelfs.schema.NamespaceTables;
 
 /**
@@ -17,8 +19,6 @@ public final class InodeEdit {
     /** FS_APPEND_FL of FS_IOC_SETFLAGS. */
     public static final int APPEND_ONLY = 0x20;
 
-    private record Stamps(long touchedAt, long writtenAt) {}
-
     private final InodeRow before;
     Attributes attributes;
     InodeId parent;
@@ -27,7 +27,7 @@ public final class InodeEdit {
     int xattrBits;
     int xattrBytes;
     boolean linkable;
-    private Stamps stamps;
+    private InodeStamps stamps;
 
     private InodeEdit(InodeRow row) {
         before = row;
@@ -38,7 +38,7 @@ public final class InodeEdit {
         xattrBits = row.xattrBits();
         xattrBytes = row.xattrBytes();
         linkable = row.linkable();
-        stamps = new Stamps(row.touchedAt(), row.writtenAt());
+        stamps = row.stamps();
     }
 
     /** Starts from this row. */
@@ -87,11 +87,18 @@ public final class InodeEdit {
     InodeEdit stamp(NamespaceTables tables, boolean contents) {
         long epoch = tables.counter(Counter.SUSPENDED_AT);
         if (epoch != 0) {
+            // The previous format has no stamps for locks, so each change counts as one.
             stamps =
-                    new Stamps(
-                            Math.max(stamps.touchedAt, epoch),
-                            Math.max(stamps.writtenAt, contents ? epoch : 0));
+                    MetadataFormat.isNewest(tables)
+                            ? stamps.changed(epoch, contents)
+                            : stamps.locked(epoch, contents);
         }
+        return this;
+    }
+
+    /** Like {@link #stamp}, for a file lock. */
+    InodeEdit stampLock(NamespaceTables tables, boolean exclusive) {
+        stamps = stamps.locked(tables.counter(Counter.SUSPENDED_AT), exclusive);
         return this;
     }
 
@@ -158,7 +165,6 @@ public final class InodeEdit {
                 xattrBytes,
                 before.target(),
                 linkable,
-                stamps.touchedAt,
-                stamps.writtenAt);
+                stamps);
     }
 }

@@ -6,6 +6,7 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
 import org.keelfs.schema.Counter;
 import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.InodeStamps;
 import org.keelfs.schema.NamespaceTables;
 import org.keelfs.schema.SessionRow;
 import org.keelfs.schema.Tables;
@@ -14,9 +15,8 @@ import org.keelfs.schema.Tables;
  * Maintains the rows of suspended sessions (docs/design/suspension.md). An unreachable session is
  * suspended so that others can break its leases and locks, and it may resume later. In the
  * meantime, other sessions mark the inodes that they change or lock with the epoch of the newest
- * suspension, so that the returning session can detect conflicts. Every change and lock sets {@link
- * InodeRow#touchedAt}. A writer's layout, a new size, the removal and an exclusive lock also set
- * {@link InodeRow#writtenAt}.
+ * suspension, so that the returning session can detect conflicts. {@link InodeStamps} says which
+ * events set which mark.
  */
 public final class Suspensions {
     private Suspensions() {}
@@ -89,10 +89,10 @@ public final class Suspensions {
      * Marks an inode with the suspension epoch, without changing its version. Returns its current
      * row.
      *
-     * @param contents whether to set {@link InodeRow#writtenAt} too
+     * @param contents whether to set {@link InodeStamps#writtenAt} too
      */
     public static InodeRow stamp(NamespaceTables tables, InodeRow row, boolean contents) {
-        long present = contents ? row.writtenAt() : row.touchedAt();
+        long present = contents ? row.stamps().writtenAt() : row.stamps().touchedAt();
         return present < tables.counter(Counter.SUSPENDED_AT)
                 ? InodeEdit.of(row).stamp(tables, contents).putUnseen(tables)
                 : row;
@@ -100,7 +100,7 @@ public final class Suspensions {
 
     /** Whether an inode was changed, locked or removed since the suspension with this epoch. */
     public static boolean isChanged(NamespaceTables tables, InodeId id, long epoch) {
-        return !(tables.inode(id) instanceof InodeRow row) || row.touchedAt() >= epoch;
+        return !(tables.inode(id) instanceof InodeRow row) || row.stamps().touchedAt() >= epoch;
     }
 
     /**
@@ -108,7 +108,27 @@ public final class Suspensions {
      * epoch.
      */
     public static boolean isWritten(NamespaceTables tables, InodeId id, long epoch) {
-        return !(tables.inode(id) instanceof InodeRow row) || row.writtenAt() >= epoch;
+        return !(tables.inode(id) instanceof InodeRow row) || row.stamps().writtenAt() >= epoch;
+    }
+
+    /** Marks an inode that a session is about to lock. */
+    public static void stampLock(NamespaceTables tables, InodeRow row, boolean exclusive) {
+        if (!isLocked(tables, row.id(), tables.counter(Counter.SUSPENDED_AT), exclusive)) {
+            var _ = InodeEdit.of(row).stampLock(tables, exclusive).putUnseen(tables);
+        }
+    }
+
+    /**
+     * Whether a file may have been locked since the suspension with this epoch. That cannot be
+     * ruled out once its row is gone, so a mount pins the files whose locks it relies on.
+     *
+     * @param exclusively whether only exclusive locks count
+     */
+    public static boolean isLocked(
+            NamespaceTables tables, InodeId id, long epoch, boolean exclusively) {
+        return !(tables.inode(id) instanceof InodeRow row)
+                || (exclusively ? row.stamps().lockedExclusivelyAt() : row.stamps().lockedAt())
+                        >= epoch;
     }
 
     private static @Nullable SessionRow open(Tables tables, SessionId session) {

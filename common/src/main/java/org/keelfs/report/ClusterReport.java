@@ -190,6 +190,7 @@ public record ClusterReport(
      * @param conflictPaths the most recent of these files
      * @param restarts number of times that {@code keelfs mount --restart} has replaced its process
      * @param crashes number of times that a new process has taken over after a crash
+     * @param stoppedJobs the first 32 of its {@code stoppedJobCount} stopped jobs
      */
     public record MountSummary(
             String mount,
@@ -209,7 +210,18 @@ public record ClusterReport(
             int conflicts,
             List<String> conflictPaths,
             int restarts,
-            int crashes) {}
+            int crashes,
+            int stoppedJobCount,
+            List<StoppedJobSummary> stoppedJobs) {}
+
+    /**
+     * A job whose changes fail with EIO.
+     *
+     * @param job its POSIX session ID on the mount's host
+     * @param uid the user of its leader; -1 if unknown
+     * @param program the name of its leader; empty if unknown, and in a private volume
+     */
+    public record StoppedJobSummary(int job, int uid, String program, String reason) {}
 
     /**
      * Statistics for one kind of operation over the last few seconds.
@@ -251,7 +263,17 @@ public record ClusterReport(
                 mount.getConflicts().getCount(),
                 List.copyOf(mount.getConflicts().getPathsList()),
                 mount.getRestarts().getRestarts(),
-                mount.getRestarts().getCrashes());
+                mount.getRestarts().getCrashes(),
+                mount.getStoppedJobs().getCount(),
+                mount.getStoppedJobs().getJobsList().stream()
+                        .map(
+                                job ->
+                                        new StoppedJobSummary(
+                                                job.getJob(),
+                                                job.getUid(),
+                                                job.getProgram(),
+                                                job.getReason()))
+                        .toList());
     }
 
     /** Operations by kind. */

@@ -11,10 +11,11 @@ import org.keelfs.wire.proto.MetadataProto.ConflictsValue;
 import org.keelfs.wire.proto.MetadataProto.MountStatus;
 import org.keelfs.wire.proto.MetadataProto.RestartsValue;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
+import org.keelfs.wire.proto.MetadataProto.StoppedJobValue;
 
 /**
- * Describes suspended sessions, stuck lease recalls, conflicts, restarts of mounts and throttled
- * clients for the status and for alerts. None of these makes the cluster unhealthy.
+ * Describes suspended sessions, stuck lease recalls, conflicts, stopped jobs, restarts of mounts
+ * and throttled clients for the status and for alerts. None of these makes the cluster unhealthy.
  */
 public final class SessionReport {
     /**
@@ -30,6 +31,7 @@ public final class SessionReport {
         return mount.getSuspended()
                 || mount.getRecallMs() >= STUCK_MS
                 || mount.getConflicts().getCount() > 0
+                || mount.getStoppedJobs().getCount() != 0
                 || mount.getRestarts().getCrashedMs() != 0;
     }
 
@@ -60,8 +62,8 @@ public final class SessionReport {
     }
 
     /**
-     * One alert for each mount with recent conflicts or a recent crash, each stuck recall, and each
-     * throttled holder.
+     * One alert for each mount with recent conflicts or a recent crash, each stopped job, each
+     * stuck recall, and each throttled holder.
      */
     public static List<Concern> alerts(StatusReply status) {
         var alerts = new ArrayList<Concern>();
@@ -69,6 +71,7 @@ public final class SessionReport {
             if (mount.getConflicts().getCount() > 0) {
                 alerts.add(conflicts(mount));
             }
+            alerts.addAll(stoppedJobs(mount));
             if (mount.getRestarts().getCrashedMs() != 0) {
                 alerts.add(crash(mount));
             }
@@ -131,6 +134,39 @@ public final class SessionReport {
                 "conflict:" + mount.getSession() + ":" + conflicts.getLastMs(),
                 text,
                 Duration.ZERO);
+    }
+
+    private static List<Concern> stoppedJobs(MountStatus mount) {
+        var all = new ArrayList<Concern>();
+        // The key has no session, because a stop outlasts an eviction and a crash of its mount.
+        String key = "stopped:" + name(mount) + ":";
+        for (StoppedJobValue job : mount.getStoppedJobs().getJobsList()) {
+            String text =
+                    "stopped: job %d%s on %s gets EIO for all changes, because %s: restart it, or run there: keelfs job release %s %d"
+                            .formatted(
+                                    job.getJob(),
+                                    owner(job),
+                                    name(mount),
+                                    Printable.of(job.getReason()),
+                                    Printable.of(mount.getDirectory()),
+                                    job.getJob());
+            all.add(new Concern(key + job.getJob(), text, Duration.ZERO));
+        }
+        int more = mount.getStoppedJobs().getCount() - all.size();
+        if (more > 0) {
+            String text =
+                    "stopped: %s on %s: see keelfs job list there"
+                            .formatted(Plural.of(more, "more job"), name(mount));
+            all.add(new Concern(key + "more", text, Duration.ZERO));
+        }
+        return all;
+    }
+
+    private static String owner(StoppedJobValue job) {
+        String program = job.getProgram().isEmpty() ? "" : Printable.of(job.getProgram()) + ", ";
+        return job.getUid() == -1
+                ? ""
+                : " (" + program + "uid " + Integer.toUnsignedString(job.getUid()) + ")";
     }
 
     private static Concern crash(MountStatus mount) {

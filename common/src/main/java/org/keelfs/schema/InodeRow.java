@@ -20,10 +20,7 @@ import org.keelfs.model.InodeId;
  * @param target the target of a symlink, otherwise empty; must not be modified
  * @param linkable whether it was created by O_TMPFILE and never linked, so that link(2) may give it
  *     a name although its link count is 0
- * @param touchedAt the newest session suspension during which it was changed or locked ({@link
- *     org.keelfs.namespace.Suspensions})
- * @param writtenAt the newest suspension during which its contents were changed, or it was locked
- *     exclusively; never above {@code touchedAt}
+ * @param stamps the session suspensions during which it was changed or locked
  */
 public record InodeRow(
         Attributes attributes,
@@ -35,8 +32,7 @@ public record InodeRow(
         int xattrBytes,
         byte[] target,
         boolean linkable,
-        long touchedAt,
-        long writtenAt) {
+        InodeStamps stamps) {
     /** Bit for system.posix_acl_access. */
     public static final int ACCESS_ACL = 1;
 
@@ -76,8 +72,7 @@ public record InodeRow(
                 xattrBytes,
                 target,
                 linkable,
-                0,
-                0);
+                InodeStamps.NONE);
     }
 
     public InodeId id() {
@@ -104,8 +99,7 @@ public record InodeRow(
                 xattrBytes,
                 target,
                 linkable,
-                touchedAt,
-                writtenAt);
+                stamps);
     }
 
     public boolean hasFlag(int flag) {

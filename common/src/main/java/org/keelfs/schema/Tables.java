@@ -53,6 +53,12 @@ public interface Tables extends NamespaceTables {
      */
     void putProvisionalPin(InodeId inode, SessionId session);
 
+    /** Records that the session could read a file when it pinned it. The mark ends with the pin. */
+    void markPinReadable(InodeId inode, SessionId session);
+
+    /** Whether the session has a pin with the mark of {@link #markPinReadable}. */
+    boolean isPinReadable(InodeId inode, SessionId session);
+
     /** Scans all pins of the session. */
     List<InodeId> provisionalPinsOf(SessionId session);
 

@@ -171,7 +171,10 @@ public final class MessageLimits {
     /** Waits that a mount reports with each renewal. */
     public static final int REPORTED_WAITS_MAX = 4;
 
-    /** Mounts per STATUS reply; up to 13 kB each, usually 300 bytes. */
+    /** Stopped jobs that a mount names in each renewal. It only counts the others. */
+    public static final int REPORTED_JOBS_MAX = 32;
+
+    /** Mounts per STATUS reply; up to 18 kB each, usually 300 bytes. */
     public static final int MOUNTS_SHOWN_MAX = 256;
 
     /**

@@ -65,6 +65,7 @@ class MessageLimitsTest {
                     Map.entry("StatusReply.nodes", MessageLimits.NODES_MAX),
                     Map.entry("VolumeReply.volumes", MessageLimits.VOLUMES_MAX),
                     Map.entry("MountReport.waits", MessageLimits.REPORTED_WAITS_MAX),
+                    Map.entry("StoppedJobsValue.jobs", MessageLimits.REPORTED_JOBS_MAX),
                     Map.entry("MountReport.missed", MessageLimits.REPORTED_MISSES_MAX),
                     Map.entry("MountReport.unreachable_nodes", MessageLimits.REPORTED_NODES_MAX),
                     Map.entry("LatenciesValue.counts", Latencies.BUCKETS),

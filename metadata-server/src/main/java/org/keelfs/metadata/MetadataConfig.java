@@ -94,6 +94,15 @@ public record MetadataConfig(
                 int abandonMs,
         @Setting(
                         doc =
+                                "Time after which a suspended mount is evicted. Its host then counts as one that"
+                                        + " has lost power: its unsynced changes are lost, and locks by name in"
+                                        + " directories that it was building can be granted again",
+                        value = "7d",
+                        min = 1_000,
+                        max = 7 * 86_400_000)
+                int evictAfterMs,
+        @Setting(
+                        doc =
                                 "Maximum number of leases per mount; above this limit the"
                                         + " oldest are recalled",
                         value = "100000",
@@ -217,6 +226,13 @@ public record MetadataConfig(
                             .formatted(
                                     Quantity.TIME.format(abandonMs),
                                     Quantity.TIME.format(leaseTermMs + leaseMarginMs)));
+        }
+        if (evictAfterMs < abandonMs) {
+            throw new ConfigException(
+                    "evict-after (%s) must be at least abandon (%s)"
+                            .formatted(
+                                    Quantity.TIME.format(evictAfterMs),
+                                    Quantity.TIME.format(abandonMs)));
         }
         if (!alertWebhook.isEmpty()) {
             try {

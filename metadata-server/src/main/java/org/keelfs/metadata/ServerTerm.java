@@ -329,7 +329,8 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
                 TimeUnit.MILLISECONDS.toNanos(config.abandonMs()),
                 TimeUnit.MILLISECONDS.toNanos(config.renewMs()),
                 config.leasesPerSession(),
-                leasesMax());
+                leasesMax(),
+                TimeUnit.MILLISECONDS.toNanos(config.evictAfterMs()));
     }
 
     private void adjust(LeaseTable table) {

@@ -338,6 +338,30 @@ final class ChangedClientTest {
     }
 
     @Test
+    void itReclaimsALockOnlyOnAFileThatItCouldReadWhenItPinnedIt() throws Exception {
+        long pinned = make(owner, owner.root, "pinned", FILE | 0644, 0, 0);
+        long unpinned = make(owner, owner.root, "unpinned", FILE | 0644, 0, 0);
+        assertEquals(0, errno(attacker, pin(pinned, true)));
+        assertEquals(0, errno(attacker, pin(unpinned, true)));
+        for (long file : List.of(pinned, unpinned)) {
+            assertEquals(0, errno(owner, chmod(Caller.ROOT, file, 0600)));
+        }
+        assertEquals(0, errno(attacker, pin(unpinned, false)));
+        for (long file : List.of(pinned, unpinned, secret)) {
+            assertEquals(0, errno(attacker, pin(file, true)));
+        }
+        server.changed.put("lease-margin", "60s");
+        server.restart();
+        attacker.reconnect();
+
+        var claim = new LockOp.Reclaim(List.of(attacker.range()), false);
+        assertEquals(LockStatus.LOCK_DONE, attacker.lock(pinned, claim).getStatus());
+        for (long file : List.of(unpinned, secret, unpinned + 1)) {
+            assertEquals(LockStatus.LOCK_LOST, attacker.lock(file, claim).getStatus());
+        }
+    }
+
+    @Test
     void itTakesNoLockFromRootAtARestart() throws Exception {
         long file = make(owner, owner.root, "public", FILE | 0644, 0, 0);
         server.changed.put("lease-margin", "60s");

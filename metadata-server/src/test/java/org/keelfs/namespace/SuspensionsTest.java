@@ -3,11 +3,13 @@ package org.keelfs.namespace;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Function;
 import org.junit.jupiter.api.Test;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.schema.Counter;
+import org.keelfs.schema.MetadataFormat;
 
 /**
  * Which changes of another session conflict with the commands and with the data of a suspended one.
@@ -58,6 +60,36 @@ class SuspensionsTest extends NamespaceFixture {
     void lateDataEntersNoFileThatHasBecomeSetuidOrImmutable() {
         assertEquals(DATA_TOO, conflictsOf(f -> chmod(f, 04755)));
         assertEquals(DATA_TOO, conflictsOf(f -> setFlags(f, InodeEdit.IMMUTABLE)));
+    }
+
+    /** Returns whether a file counts as locked, and as locked exclusively. */
+    private List<Boolean> locksOf(InodeId file) {
+        return List.of(
+                Suspensions.isLocked(tables, file, EPOCH, false),
+                Suspensions.isLocked(tables, file, EPOCH, true));
+    }
+
+    @Test
+    void onlyALockCountsAsALock() {
+        tables.putCounter(Counter.FORMAT, MetadataFormat.NEWEST);
+        InodeId file = file(name());
+        tables.putCounter(Counter.SUSPENDED_AT, EPOCH);
+        done(truncate(file, 9));
+        assertEquals(List.of(false, false), locksOf(file));
+        Suspensions.stampLock(tables, Objects.requireNonNull(tables.inode(file)), false);
+        assertEquals(List.of(true, false), locksOf(file));
+        Suspensions.stampLock(tables, Objects.requireNonNull(tables.inode(file)), true);
+        assertEquals(List.of(true, true), locksOf(file));
+    }
+
+    /** A leader of the last release would take the row for one that is stamped for a lock. */
+    @Test
+    void untilTheFormatSwitchEveryChangeCountsAsALock() {
+        tables.putCounter(Counter.FORMAT, MetadataFormat.NEWEST - 1);
+        InodeId file = file(name());
+        tables.putCounter(Counter.SUSPENDED_AT, EPOCH);
+        done(truncate(file, 9));
+        assertEquals(List.of(true, true), locksOf(file));
     }
 
     @Test

@@ -3,6 +3,7 @@ package org.keelfs.client.inode;
 import java.util.List;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.stream.Gatherers;
+import org.keelfs.client.api.Call;
 import org.keelfs.client.inode.Handles.FileHandle;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.model.InodeId;
@@ -46,6 +47,18 @@ public final class OpenFilePins {
                     .forEach(this::pinBatch);
         } finally {
             pinning.unlock();
+        }
+    }
+
+    /**
+     * Pins a file before its first lock. The server needs the file's row and the pin to return the
+     * lock after a failover or a suspension. The pin lasts while a job relies on a lock, also on a
+     * released one, and at least for a grace period, so that a loop of open, lock and close does
+     * not wait each time.
+     */
+    public void pinForLock(Call call, InodeId inode) {
+        if (kept.keepForLock(call, inode)) {
+            pinIfOpen(List.of(inode));
         }
     }
 

@@ -9,6 +9,8 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.keelfs.base.FsException;
+import org.keelfs.base.WaitRank;
+import org.keelfs.client.api.Call;
 import org.keelfs.client.lease.KernelCache;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
@@ -24,6 +26,8 @@ import org.slf4j.LoggerFactory;
  * <p>A file is always kept when another file takes its name. A removed file is kept when another
  * mount may have seen it, or when an open(2) has recently come too late, because the name may be
  * created again.
+ *
+ * <p>A locked file is kept as well ({@link OpenFilePins#pinForLock}).
  *
  * <p>If this mount removed a file's last link, the file is kept beyond the grace period for as long
  * as the kernel uses it, because a bind mount or an O_PATH descriptor has no handle that would keep
@@ -91,6 +95,24 @@ public final class UnlinkGrace {
     }
 
     /**
+     * Begins a grace period for an open file that is about to be locked, unless it has one. Returns
+     * whether it did.
+     */
+    boolean keepForLock(Call call, InodeId inode) {
+        if (inode.isInSnapshot()
+                || !(states.ifPresent(inode) instanceof FileState open)
+                || open.handles.graces.get() > 0
+                || open.handles.isGone()) {
+            return false;
+        }
+        call.beforeWait(WaitRank.OTHER_MOUNT);
+        try (FileState state = access.lock(call, inode)) {
+            keep(state);
+        }
+        return true;
+    }
+
+    /**
      * Called when a pin that was sent without the file's lock has received its reply or was
      * abandoned. If the file was closed in the meantime, its unpin may have overtaken the pin, so
      * the unpin is repeated. This also applies to pins made by unlink, rename or a suspension.
@@ -118,9 +140,11 @@ public final class UnlinkGrace {
     /**
      * Closes the files whose grace period has expired. Called about every second. Waits for the
      * server.
+     *
+     * @param isLocked whether a job relies on a lock of a file, which then stays open
      */
-    public void closeDue() {
-        closeUntil(System.nanoTime(), this::isReferenced);
+    public void closeDue(Predicate<InodeId> isLocked) {
+        closeUntil(System.nanoTime(), isLocked.or(this::isReferenced));
     }
 
     /**

@@ -16,6 +16,7 @@ import java.util.function.Predicate;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.api.Call;
+import org.keelfs.client.api.FileServer;
 import org.keelfs.client.api.Job;
 import org.keelfs.client.job.JobTable.LiveJob;
 import org.keelfs.client.job.ProcessTable.ProcessStatus;
@@ -23,6 +24,8 @@ import org.keelfs.client.restart.Fact.JobStop;
 import org.keelfs.client.restart.Fact.LostData;
 import org.keelfs.client.restart.MountRecord;
 import org.keelfs.model.InodeId;
+import org.keelfs.wire.MessageLimits;
+import org.keelfs.wire.proto.MetadataProto.StoppedJobsValue;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -58,6 +61,9 @@ public final class Jobs {
 
     /** A process has lost dirty data, and does not know that while {@code isUnreported} is true. */
     private record Loss(LostData fact, BooleanSupplier isUnreported) {}
+
+    /** A handle whose locks a job has lost. */
+    public record LostHandle(Job job, long handle) {}
 
     private final ProcessTable processes;
     private final JobTable table;
@@ -280,6 +286,44 @@ public final class Jobs {
                 .map(this::describe)
                 .sorted(Comparator.comparingInt(StoppedJob::job))
                 .toList();
+    }
+
+    /**
+     * Describes the stopped jobs for the metadata server.
+     *
+     * @param isPrivate whether the server must not learn the names of programs
+     */
+    public synchronized StoppedJobsValue report(boolean isPrivate) {
+        var report = StoppedJobsValue.newBuilder().setCount(stops.size());
+        stops.keySet().stream()
+                .sorted(Comparator.comparingInt(Job::id))
+                .limit(MessageLimits.REPORTED_JOBS_MAX)
+                .map(this::describe)
+                .forEach(
+                        job ->
+                                report.addJobsBuilder()
+                                        .setJob(job.job())
+                                        .setUid(job.uid())
+                                        .setProgram(isPrivate ? "" : job.program())
+                                        .setReason(job.reason()));
+        return report.build();
+    }
+
+    /** The open handles through which stopped jobs have lost locks. */
+    public synchronized List<LostHandle> lostHandles() {
+        return stops.entrySet().stream()
+                .flatMap(
+                        stop ->
+                                stop.getValue().lockHandles.stream()
+                                        .map(handle -> new LostHandle(stop.getKey(), handle)))
+                .toList();
+    }
+
+    /** Whether a process belongs to this job or to a descendant, and is no gateway. */
+    public boolean includes(Job job, int process) {
+        return table.of(process).isWithin(job)
+                && processes.status(process) instanceof ProcessStatus status
+                && FileServer.named(status.program()) == null;
     }
 
     private boolean belongsTo(Job job, int uid, Job own) {

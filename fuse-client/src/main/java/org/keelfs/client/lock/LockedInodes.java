@@ -77,6 +77,17 @@ public final class LockedInodes {
         return ranges.sum();
     }
 
+    /** Whether a job holds a lock on this inode, or has unsaved changes under one. Never waits. */
+    public boolean isReliedOn(InodeId id) {
+        if (!(find(id) instanceof LockedInode s)) {
+            return false;
+        }
+        var _ = barrier.unsaved(s);
+        synchronized (s) {
+            return !s.own.isIdle() || !s.waiters.isEmpty() || s.holders.guardsRelease();
+        }
+    }
+
     boolean isLost(long handle) {
         return !lostHandles.isEmpty() && lostHandles.contains(handle);
     }

@@ -545,6 +545,7 @@ public final class ClientStack implements AutoCloseable {
                                                     : plainNames::path))
                     .setNetwork(ClientNetwork.report(config, nodes))
                     .setRestarts(takeover.report())
+                    .setStoppedJobs(vfs.jobs().report(keeper.keys().isPrivate()))
                     .build();
         }
 

@@ -227,6 +227,12 @@ public final class Mount {
     /** Waits until the file system is unmounted, saves everything, and returns the exit code. */
     int serve() {
         try {
+            if (config.killOnLostLock()
+                    && adapter instanceof KernelMount kernel
+                    && kernel.connection() instanceof KernelConnection connection) {
+                var killer = new LostLockKiller(stack.vfs(), connection.mounted().device());
+                Thread.ofPlatform().daemon().name("keelfs-lost-locks").start(killer::run);
+            }
             // SIGHUP only opens the log again. CertificateRenewer renews the certificate.
             DaemonProcess.onHangUp(() -> {});
             while (!adapter.awaitEnd(POLL)) {

@@ -105,6 +105,12 @@ public record MountConfig(
                                 "File locks apply across all mounts; false: they are local to this kernel",
                         value = "true")
                 boolean locks,
+        @Setting(
+                        doc =
+                                "When a job loses a file lock, kill those of its processes that have the file"
+                                        + " open, so that a supervisor restarts them; file servers are never killed",
+                        value = "false")
+                boolean killOnLostLock,
         @Setting(doc = "Port for Prometheus on 127.0.0.1; 0 for none", value = "0", max = 65_535)
                 int metricsPort,
         @Setting(

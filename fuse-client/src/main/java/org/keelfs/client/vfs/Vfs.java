@@ -254,6 +254,16 @@ public final class Vfs implements FileSystem {
         server.provisionalPins().forEach(unlinkGrace::onPinSent);
     }
 
+    /** The file that is open under this handle, or null. */
+    public @Nullable InodeId fileOf(long handle) {
+        return handles.file(handle) instanceof Handles.FileHandle open ? open.inode : null;
+    }
+
+    /** The jobs of this mount's callers. */
+    public Jobs jobs() {
+        return jobs;
+    }
+
     public InodePermissions permissions() {
         return permissions;
     }
@@ -273,7 +283,7 @@ public final class Vfs implements FileSystem {
         reader.shared().sweep();
         files.direct.tick(leaseReturns);
         try {
-            unlinkGrace.closeDue();
+            unlinkGrace.closeDue(resumption.locks()::isReliedOn);
             writeBacks.sendSettled();
             openPins.pinDue();
         } catch (FsException e) {
@@ -706,6 +716,9 @@ public final class Vfs implements FileSystem {
     @Override
     public void setLock(
             Call call, InodeId inode, long handle, long lockOwner, FileLock lock, boolean waits) {
+        if (lock.type() != FileLock.Type.UNLOCK) {
+            openPins.pinForLock(call, in(inode));
+        }
         locks.set(jobs.identify(call), in(inode), handle, lockOwner, lock, waits);
     }
 

@@ -20,6 +20,7 @@ import org.keelfs.client.job.ProcessTable.ProcessStatus;
 import org.keelfs.client.restart.MountRecord;
 import org.keelfs.model.Caller;
 import org.keelfs.model.InodeId;
+import org.keelfs.wire.MessageLimits;
 
 class JobsTest {
     private static final int ALICE = 1000;
@@ -102,6 +103,27 @@ class JobsTest {
     void aStopOfInitCoversNoOtherSession() {
         jobs.onCommandLost(jobOf(1));
         assertTrue(mayChange(SHELL));
+    }
+
+    @Test
+    void aLostLockConcernsTheDescendantsOfItsJobButNoGateway() {
+        start(300, SHELL, SHELL, "ganesha.nfsd");
+        Job job = jobOf(SHELL);
+        assertEquals(
+                List.of(SHELL, CHILD, UNDER_SUDO),
+                running.keySet().stream().filter(pid -> jobs.includes(job, pid)).toList());
+    }
+
+    @Test
+    void theReportCountsAllJobsAndNamesNoProgramOfAPrivateVolume() {
+        for (int pid = 300; pid < 340; pid++) {
+            start(pid, 1, pid, "service");
+            jobs.onLockLost(jobOf(pid), pid);
+        }
+        assertEquals(40, jobs.report(false).getCount());
+        assertEquals(MessageLimits.REPORTED_JOBS_MAX, jobs.report(false).getJobsCount());
+        assertEquals("service", jobs.report(false).getJobs(0).getProgram());
+        assertEquals("", jobs.report(true).getJobs(0).getProgram());
     }
 
     @Test

@@ -50,7 +50,8 @@ final class EvictingLockServer implements RpcCaller, LockEffects, LeaseEffects {
                             600 * SECOND,
                             5 * SECOND,
                             100_000,
-                            1_000_000),
+                            1_000_000,
+                            1L << 60),
                     0,
                     () -> 0);
     private final LockTable table =

@@ -60,7 +60,8 @@ final class SimLeases implements LeaseEffects {
                                 ABANDON_NS,
                                 RECALL_AGAIN_NS,
                                 100,
-                                1_000),
+                                1_000,
+                                1L << 60),
                         0,
                         lastEpoch);
     }

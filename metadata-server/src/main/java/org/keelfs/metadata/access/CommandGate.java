@@ -31,6 +31,7 @@ import org.keelfs.namespace.SetXattrCommand;
 import org.keelfs.namespace.UnlinkCommand;
 import org.keelfs.namespace.WriteBackCommand;
 import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.MetadataFormat;
 import org.keelfs.schema.NamespaceTables;
 import org.keelfs.schema.SessionRow;
 import org.keelfs.schema.Tables;
@@ -116,10 +117,7 @@ public final class CommandGate {
 
     /** Runs a command at its place in the log, with the second check: modes and ACLs. */
     public static CommandOutcome run(
-            NamespaceTables tables,
-            SessionPrivileges privileges,
-            IssuedCommand issued,
-            Origin origin) {
+            Tables tables, SessionPrivileges privileges, IssuedCommand issued, Origin origin) {
         Errno refusal = issued.refusal();
         if (refusal == Errno.ESTALE
                 && issued.command() instanceof PinCommand pin
@@ -162,7 +160,7 @@ public final class CommandGate {
     }
 
     private static <P> CommandOutcome runLimited(
-            NamespaceTables tables,
+            Tables tables,
             SessionPrivileges privileges,
             NamespaceCommand<P> command,
             Origin origin) {
@@ -173,7 +171,16 @@ public final class CommandGate {
         } catch (FsException refused) {
             return CommandOutcome.failed(refused.errno());
         }
-        return command.apply(plan, tables, origin);
+        CommandOutcome outcome = command.apply(plan, tables, origin);
+        // Like an open descriptor, such a pin lets the session keep its locks after a chmod.
+        if (command instanceof PinCommand pin
+                && pin.pinned()
+                && MetadataFormat.isNewest(tables)
+                && tables.inode(pin.inode()) instanceof InodeRow file
+                && SessionPermissions.allows(tables, privileges, file, Use.READ)) {
+            tables.markPinReadable(pin.inode(), origin.session());
+        }
+        return outcome;
     }
 
     /**

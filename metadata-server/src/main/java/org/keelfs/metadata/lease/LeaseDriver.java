@@ -323,11 +323,7 @@ public final class LeaseDriver implements LeaseEffects {
                 table.allowSuspension(row.id(), row.suspension().epoch());
             }
             if (row.isSuspended()) {
-                long ageNs =
-                        Math.clamp(
-                                clock.wallNs() - row.suspension().sinceMs() * 1_000_000,
-                                0,
-                                LeaseTable.SUSPENDED_NS_MAX);
+                long ageNs = Math.max(0, clock.wallNs() - row.suspension().sinceMs() * 1_000_000);
                 table.onSuspended(
                         row.id(), row.suspension().epoch(), 0, ageNs, clock.nanoTime(), this);
             }

@@ -86,16 +86,6 @@ public final class LockDriver implements LockEffects {
                 LockReply.newBuilder().setStatus(status).setServerIncarnation(incarnation).build());
     }
 
-    /**
-     * Accepts an unprivileged session's reclaim for a file that has been deleted. A refusal would
-     * make the mount discard the unsaved changes that were made under these locks, although no
-     * other session can have taken them. No lock is recorded, because the inode number might
-     * instead be that of a future file which the session may not read.
-     */
-    public void confirmWithoutLocks(RpcRequest rpc, long incarnation) {
-        rpc.reply(LockCodec.encode(LockResult.of(LockResult.Status.DONE), incarnation));
-    }
-
     /** See {@link LockTable#releaseFalseClaims}. Returns an empty list for other requests. */
     public List<SessionId> releaseFalseClaims(
             SessionId session, LockRequest request, Predicate<SessionId> mayLie) {

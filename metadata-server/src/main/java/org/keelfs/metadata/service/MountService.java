@@ -126,14 +126,7 @@ public record MountService(
         if (log.read(t -> NamespaceReads.isOfOtherVolume(t, session.volume(), inode))) {
             throw new RpcException(RpcStatus.REFUSED, inode + " is in another volume");
         }
-        // A session that has lost its permission can still release its locks.
-        boolean takes = request.hasLock() || request.hasTest() || request.hasReclaim();
-        Errno refusal =
-                takes && session.privileges().isUnprivileged()
-                        ? gate.refusalOrEarly(session, inode, Use.READ)
-                        : null;
-        boolean reclaimsDeleted = request.hasReclaim() && refusal == Errno.ESTALE;
-        boolean forbidden = refusal != null && !reclaimsDeleted;
+        boolean forbidden = !mayLock(session, inode, request);
         if (!session.privileges().isUnprivileged()) {
             locks.releaseFalseClaims(session.id(), request, gate::isUnprivileged)
                     .forEach(gate::evictForFalseLock);
@@ -141,8 +134,7 @@ public record MountService(
         long incarnation = sessions.incarnationOf(session.id());
         if (forbidden || resumes.hasLostLocks(session, inode, request.getOnlyShared())) {
             locks.refuse(rpc, request, incarnation);
-        } else if (reclaimsDeleted) {
-            locks.confirmWithoutLocks(rpc, incarnation);
+
         } else if (!request.hasLock()
                 || resumes.isEpochRecordedElse(
                         rpc,
@@ -151,6 +143,18 @@ public record MountService(
                         () -> lock(rpc, request))) {
             locks.request(rpc, session, request, incarnation);
         }
+    }
+
+    /**
+     * A lock needs permission to read the file. A session that has lost this permission can still
+     * release its locks, and can reclaim them if it has kept the file pinned since.
+     */
+    private boolean mayLock(Session session, InodeId inode, LockRequest request) {
+        boolean takes = request.hasLock() || request.hasTest() || request.hasReclaim();
+        return !takes
+                || !session.privileges().isUnprivileged()
+                || (request.hasReclaim() && log.read(t -> t.isPinReadable(inode, session.id())))
+                || gate.refusalOrEarly(session, inode, Use.READ) == null;
     }
 
     private CompletableFuture<?> discard(Session session, List<UnusedChunk> chunks) {

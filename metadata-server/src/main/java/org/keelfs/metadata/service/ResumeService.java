@@ -224,11 +224,7 @@ public final class ResumeService {
             return false;
         }
         long epoch = table.suspendedAt(session.id());
-        return log.read(
-                tables ->
-                        onlyShared
-                                ? Suspensions.isWritten(tables, inode, epoch)
-                                : Suspensions.isChanged(tables, inode, epoch));
+        return log.read(tables -> Suspensions.isLocked(tables, inode, epoch, onlyShared));
     }
 
     /**

@@ -124,6 +124,7 @@ public final class MountActivity {
                 .setNetwork(last.getNetwork())
                 .setConflicts(last.getConflicts())
                 .setRestarts(last.getRestarts())
+                .setStoppedJobs(last.getStoppedJobs())
                 .addAllOperations(rates)
                 .addAllWaits(last.getWaitsList())
                 .setClockAheadMs(clock.aheadMs())

@@ -25,6 +25,7 @@ import org.keelfs.schema.EntryRow;
 import org.keelfs.schema.GarbageRow;
 import org.keelfs.schema.InodePool;
 import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.InodeStamps;
 import org.keelfs.schema.NodeRow;
 import org.keelfs.schema.RemovalRow;
 import org.keelfs.schema.RevocationRow;
@@ -44,6 +45,7 @@ final class RowMessages {
 
     static byte[] encode(InodeRow row) {
         Attributes a = row.attributes();
+        InodeStamps stamps = row.stamps();
         return Rows.Inode.newBuilder()
                 .setType(a.type().direntType())
                 .setMode(a.mode())
@@ -67,8 +69,10 @@ final class RowMessages {
                 .setXattrBytes(row.xattrBytes())
                 .setTarget(ByteString.copyFrom(row.target()))
                 .setLinkable(row.linkable())
-                .setTouchedAt(row.touchedAt())
-                .setWrittenBefore(row.touchedAt() - row.writtenAt())
+                .setTouchedAt(stamps.touchedAt())
+                .setWrittenBefore(stamps.touchedAt() - stamps.writtenAt())
+                .setLockedBefore(stamps.touchedAt() - stamps.lockedAt())
+                .setLockedExclusivelyBefore(stamps.writtenAt() - stamps.lockedExclusivelyAt())
                 .build()
                 .toByteArray();
     }
@@ -102,8 +106,16 @@ final class RowMessages {
                 in.getXattrBytes(),
                 in.getTarget().toByteArray(),
                 in.getLinkable(),
+                stamps(in));
+    }
+
+    private static InodeStamps stamps(Rows.Inode in) {
+        long writtenAt = in.getTouchedAt() - in.getWrittenBefore();
+        return new InodeStamps(
                 in.getTouchedAt(),
-                in.getTouchedAt() - in.getWrittenBefore());
+                writtenAt,
+                in.getTouchedAt() - in.getLockedBefore(),
+                writtenAt - in.getLockedExclusivelyBefore());
     }
 
     private static FileType type(int direntType) {

@@ -53,6 +53,9 @@ public final class StoredTables implements Tables {
     /** Marks a provisional pin. Release 0.2.0 ignores the value, and sees an ordinary pin. */
     private static final byte[] PROVISIONAL = {1};
 
+    /** The value under the inode of a pin whose session could read the file. Format 14. */
+    private static final byte[] READABLE = {2};
+
     private final LayeredKeys keys;
 
     public StoredTables(KeySpace keys) {
@@ -367,8 +370,24 @@ public final class StoredTables implements Tables {
     }
 
     @Override
+    public void markPinReadable(InodeId inode, SessionId session) {
+        keys.put(Family.PIN, Keys.of(Keys.PIN_BY_INODE, inode.value(), session.value()), READABLE);
+    }
+
+    @Override
+    public boolean isPinReadable(InodeId inode, SessionId session) {
+        byte[] key = Keys.of(Keys.PIN_BY_INODE, inode.value(), session.value());
+        return Arrays.equals(keys.get(Family.PIN, key), READABLE);
+    }
+
+    @Override
     public void putPin(InodeId inode, SessionId session) {
-        keys.put(Family.PIN, Keys.of(Keys.PIN_BY_INODE, inode.value(), session.value()), PRESENT);
+        if (!isPinned(inode, session)) {
+            keys.put(
+                    Family.PIN,
+                    Keys.of(Keys.PIN_BY_INODE, inode.value(), session.value()),
+                    PRESENT);
+        }
         keys.put(Family.PIN, Keys.of(Keys.PIN_BY_SESSION, session.value(), inode.value()), PRESENT);
     }
 

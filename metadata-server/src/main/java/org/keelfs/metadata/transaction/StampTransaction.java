@@ -18,7 +18,7 @@ public record StampTransaction(InodeId inode, boolean exclusive) implements Tran
     public Boolean apply(Tables tables) {
         InodeRow row = tables.inode(inode);
         if (row != null) {
-            var _ = Suspensions.stamp(tables, row, exclusive);
+            Suspensions.stampLock(tables, row, exclusive);
         }
         return row != null;
     }

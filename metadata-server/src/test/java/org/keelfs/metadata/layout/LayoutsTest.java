@@ -226,7 +226,14 @@ class LayoutsTest {
         var epochs = ReserveEpochsTransaction.epochsOf(log);
         var times =
                 new LeaseTableConfig(
-                        30 * SECOND, 5 * SECOND, 30 * SECOND, 600 * SECOND, 5 * SECOND, 100, 1000);
+                        30 * SECOND,
+                        5 * SECOND,
+                        30 * SECOND,
+                        600 * SECOND,
+                        5 * SECOND,
+                        100,
+                        1000,
+                        1L << 60);
         var table = new LeaseTable(times, 1, epochs::last);
         leases = new LeaseDriver(table, clock, NO_PORT, new Neighbours(log), Runnable::run);
         leases.open(A);

@@ -40,7 +40,14 @@ final class LeaseDriverTest {
     LeaseDriverTest(@TempDir Path scratch) {
         var times =
                 new LeaseTableConfig(
-                        30 * SECOND, 5 * SECOND, 30 * SECOND, 600 * SECOND, 5 * SECOND, 100, 1000);
+                        30 * SECOND,
+                        5 * SECOND,
+                        30 * SECOND,
+                        600 * SECOND,
+                        5 * SECOND,
+                        100,
+                        1000,
+                        1L << 60);
         log =
                 LocalLog.open(
                         scratch, StoreBudget.SMALL, Thread.ofPlatform().factory(), failures::add);

@@ -67,7 +67,8 @@ class MissedWriteTrackerTest {
                                             NodeRows.of(i, "n" + i), 1, 1, clock.nanoTime()));
             var leases =
                     new LeaseTable(
-                            new LeaseTableConfig(LONG_NS, 0, LONG_NS, LONG_NS, LONG_NS, 9, 9),
+                            new LeaseTableConfig(
+                                    LONG_NS, 0, LONG_NS, LONG_NS, LONG_NS, 9, 9, 1L << 60),
                             0,
                             () -> 1);
             leases.onOpen(MOUNT, clock.nanoTime());

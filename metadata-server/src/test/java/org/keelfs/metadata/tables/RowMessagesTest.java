@@ -18,6 +18,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
+import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.model.NodeId;
@@ -28,11 +29,13 @@ import org.keelfs.schema.EntryRow;
 import org.keelfs.schema.GarbageRow;
 import org.keelfs.schema.InodePool;
 import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.InodeStamps;
 import org.keelfs.schema.NodeRow;
 import org.keelfs.schema.RemovalRow;
 import org.keelfs.schema.RevocationRow;
 import org.keelfs.schema.SessionRow;
 import org.keelfs.schema.VolumeRow;
+import org.keelfs.schema.proto.Rows;
 
 /**
  * Random rows, there and back. Reflection fills and compares the records, so a new field of a row
@@ -107,6 +110,21 @@ class RowMessagesTest {
                         .map(method -> method.getParameterTypes()[0])
                         .collect(Collectors.toSet());
         assertEquals(encoded, TRIPS.stream().map(Trip::type).collect(Collectors.toSet()));
+    }
+
+    /**
+     * Release 0.3.0 recorded a lock only in these fields, for sessions that may still be suspended.
+     */
+    @Test
+    void aStampOfFormat13CountsAsALock() {
+        var row =
+                Rows.Inode.newBuilder()
+                        .setType(FileType.REGULAR.direntType())
+                        .setTouchedAt(9)
+                        .setWrittenBefore(2);
+        assertEquals(
+                new InodeStamps(9, 7, 9, 7),
+                RowMessages.inode(InodeId.ROOT, row.build().toByteArray()).stamps());
     }
 
     @Test

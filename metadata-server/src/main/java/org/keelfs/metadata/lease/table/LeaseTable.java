@@ -28,9 +28,6 @@ public final class LeaseTable {
     /** A session that keeps renewing may reclaim for this multiple of its term plus margin. */
     private static final int RECLAIM_TERMS_MAX = 4;
 
-    /** A suspended session is evicted after 7 days. */
-    public static final long SUSPENDED_NS_MAX = 7 * 86_400_000_000_000L;
-
     /**
      * In a full table, progress excuses a session only up to this many recalled leases. It is the
      * number of files that a mount flushes together on a slow link.
@@ -705,7 +702,7 @@ public final class LeaseTable {
         s.suspension.stage = Suspension.Stage.SUSPENDED;
         s.suspension.epoch = epoch;
         s.suspension.incarnation = incarnation;
-        s.suspension.expiresNs = nowNs + SUSPENDED_NS_MAX - ageNs;
+        s.suspension.expiresNs = nowNs + config.evictAfterNs() - ageNs;
         s.condemned = false;
         s.reclaiming = false;
         lastEviction = lastEpoch.getAsLong();
@@ -746,7 +743,7 @@ public final class LeaseTable {
 
     private void expire(LeaseSession session, String why, long nowNs, LeaseEffects out) {
         if (session.isAt(Suspension.Stage.SUSPENDED)) {
-            evict(session, "it was suspended for 7 days", nowNs, out);
+            evict(session, "it was suspended for longer than evict-after", nowNs, out);
         } else if (session.suspension.allowed) {
             session.suspension.stage = Suspension.Stage.RECORDING;
             end(session, effects -> effects.suspend(session.id, why), nowNs, out);

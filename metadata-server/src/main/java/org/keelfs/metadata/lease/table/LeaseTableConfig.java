@@ -15,6 +15,7 @@ package org.keelfs.metadata.lease.table;
  * @param leasesPerSessionMax beyond this number the oldest leases of a session are recalled
  * @param leasesMax beyond this total for all sessions, the oldest leases of the session with the
  *     most are recalled
+ * @param evictAfterNs a session is evicted when it has been suspended for this long
  */
 public record LeaseTableConfig(
         long termNs,
@@ -23,7 +24,8 @@ public record LeaseTableConfig(
         long abandonNs,
         long recallRepeatNs,
         int leasesPerSessionMax,
-        long leasesMax) {
+        long leasesMax,
+        long evictAfterNs) {
     public LeaseTableConfig {
         if (termNs <= 0
                 || marginNs < 0
@@ -31,7 +33,8 @@ public record LeaseTableConfig(
                 || abandonNs < termNs + marginNs
                 || recallRepeatNs <= 0
                 || leasesPerSessionMax <= 0
-                || leasesMax <= 0) {
+                || leasesMax <= 0
+                || evictAfterNs <= 0) {
             throw new IllegalArgumentException("bad lease settings");
         }
     }

@@ -28,7 +28,8 @@ import org.keelfs.model.SessionId;
  */
 final class LeaseExchangeTest {
     private static final LeaseTableConfig CONFIG =
-            new LeaseTableConfig(10_000_000_000L, 0, 1L << 60, 1L << 60, 1L << 60, 100, 1000);
+            new LeaseTableConfig(
+                    10_000_000_000L, 0, 1L << 60, 1L << 60, 1L << 60, 100, 1000, 1L << 60);
     private static final InodeId FILE = new InodeId(7);
     private static final int CLIENTS = 3;
     private static final int STEPS = 600;

@@ -20,7 +20,7 @@ class LeaseTableMadeTest {
     private static final long SECOND = 1_000_000_000L;
     private static final LeaseTableConfig CONFIG =
             new LeaseTableConfig(
-                    30 * SECOND, 5 * SECOND, 30 * SECOND, 600 * SECOND, 5 * SECOND, 2, 3);
+                    30 * SECOND, 5 * SECOND, 30 * SECOND, 600 * SECOND, 5 * SECOND, 2, 3, 1L << 60);
     private static final SessionId A = new SessionId(1);
     private static final SessionId B = new SessionId(2);
 

@@ -28,7 +28,14 @@ class LeaseTableTest {
     private static final long SECOND = 1_000_000_000L;
     private static final LeaseTableConfig CONFIG =
             new LeaseTableConfig(
-                    30 * SECOND, 5 * SECOND, 30 * SECOND, 600 * SECOND, 5 * SECOND, 4, 100);
+                    30 * SECOND,
+                    5 * SECOND,
+                    30 * SECOND,
+                    600 * SECOND,
+                    5 * SECOND,
+                    4,
+                    100,
+                    86_400 * SECOND);
     private static final SessionId A = new SessionId(1);
     private static final SessionId B = new SessionId(2);
     private static final SessionId C = new SessionId(3);
@@ -115,7 +122,8 @@ class LeaseTableTest {
                                     600 * SECOND,
                                     5 * SECOND,
                                     4 * OTHERS,
-                                    4 * OTHERS),
+                                    4 * OTHERS,
+                                    86_400 * SECOND),
                             100,
                             () -> 0);
             open(A, B);
@@ -437,7 +445,7 @@ class LeaseTableTest {
         }
 
         @Test
-        void aSuspendedSessionKeepsItsOtherLeasesForSevenDays() {
+        void aSuspendedSessionKeepsItsOtherLeasesUntilItsEviction() {
             open(A, B);
             table.allowSuspension(A, 0);
             ask(A, LeaseNeed.write(FILE), LeaseNeed.write(DIRECTORY));
@@ -446,9 +454,9 @@ class LeaseTableTest {
             assertEffects("granted 1", "granted 2");
             assertEquals(LeaseMode.NONE, table.held(A, FILE).mode());
             assertEquals(LeaseMode.WRITE, table.held(A, DIRECTORY).mode());
-            table.onTick(now + LeaseTable.SUSPENDED_NS_MAX - 1, out);
+            table.onTick(now + CONFIG.evictAfterNs() - 1, out);
             assertTrue(table.isSuspended(A));
-            table.onTick(now + LeaseTable.SUSPENDED_NS_MAX, out);
+            table.onTick(now + CONFIG.evictAfterNs(), out);
             assertTrue(out.evictions.contains(A));
         }
 

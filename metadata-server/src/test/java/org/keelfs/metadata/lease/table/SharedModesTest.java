@@ -18,7 +18,14 @@ final class SharedModesTest {
     private static final long SECOND = 1_000_000_000L;
     private static final LeaseTableConfig CONFIG =
             new LeaseTableConfig(
-                    10 * SECOND, 2 * SECOND, 30 * SECOND, 600 * SECOND, SECOND, 100, 1_000);
+                    10 * SECOND,
+                    2 * SECOND,
+                    30 * SECOND,
+                    600 * SECOND,
+                    SECOND,
+                    100,
+                    1_000,
+                    1L << 60);
     private static final SessionId A = new SessionId(1);
     private static final SessionId B = new SessionId(2);
     private static final SessionId C = new SessionId(3);

@@ -46,7 +46,8 @@ final class LockTableTest {
                     600 * SECOND,
                     5 * SECOND,
                     100_000,
-                    1_000_000);
+                    1_000_000,
+                    1L << 60);
 
     private final LeaseTable leases = new LeaseTable(TIMES, 0, () -> 0);
     private final LockTable table =
