@@ -222,7 +222,10 @@ public final class MetadataServers {
     /** Returns nothing if the call fails. */
     private <M extends MessageLite> Optional<M> ask(
             String name, Rpc<?, ?> method, MessageLite request, Parser<M> parser) {
-        String host = ConfigFiles.setting(cluster.config(name), "host");
+        String host =
+                cluster.environment()
+                        .getOrDefault(
+                                "KEELFS_HOST", ConfigFiles.setting(cluster.config(name), "host"));
         int port = Integer.parseInt(ConfigFiles.setting(cluster.config(name), "port"));
         // Check the port first, because a failed connection costs much more and writes a line to
         // the log.

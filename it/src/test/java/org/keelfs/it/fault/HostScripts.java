@@ -91,7 +91,12 @@ serve() {
 
     /** Runs {@code applications/each_step.py}, which interrupts applications at each step. */
     void runEachStep(String arguments) {
-        run("python3 -B " + APPLICATIONS + "/each_step.py " + arguments);
+        runPython("each_step.py " + arguments);
+    }
+
+    /** Runs a program of the directory {@code applications}, with its arguments. */
+    void runPython(String command) {
+        run("python3 -B " + APPLICATIONS + "/" + command);
     }
 
     /** Runs {@code applications/sqlite_wal.py}, which interrupts a commit at each step. */
