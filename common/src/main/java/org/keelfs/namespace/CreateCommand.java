@@ -32,6 +32,7 @@ import org.keelfs.schema.XattrRow;
  * @param open whether the reply carries a write lease; the command itself does not use this
  * @param inode number of the new inode, from the session's pool, or 0 to let the server allocate
  *     one
+ * @param builds whether a new directory is under construction by the session
  */
 public record CreateCommand(
         InodeId parent,
@@ -42,7 +43,8 @@ public record CreateCommand(
         byte[] target,
         boolean unnamed,
         boolean open,
-        long inode)
+        long inode,
+        boolean builds)
         implements NamespaceCommand<InodeRow> {
     /**
      * st_size of every directory. Applications expect the size of a block, and nothing depends on
@@ -59,6 +61,20 @@ public record CreateCommand(
     /** The limit in a private volume, which leaves space for a nonce and a tag. */
     public static final int ENCRYPTED_TARGET_BYTES_MAX = TARGET_BYTES_MAX + 64;
 
+    /** A command that marks no directory as under construction. */
+    public CreateCommand(
+            InodeId parent,
+            Name name,
+            int mode,
+            int umask,
+            int rdev,
+            byte[] target,
+            boolean unnamed,
+            boolean open,
+            long inode) {
+        this(parent, name, mode, umask, rdev, target, unnamed, open, inode, false);
+    }
+
     /** An inode with this mode, without a target, and with the device number 0. */
     public static CreateCommand of(InodeId parent, Name name, int mode) {
         return new CreateCommand(parent, name, mode, 0, 0, InodeRow.NO_TARGET, false, false, 0);
@@ -66,7 +82,8 @@ public record CreateCommand(
 
     /** Returns a copy with this number for the new inode. */
     public CreateCommand withInode(long number) {
-        return new CreateCommand(parent, name, mode, umask, rdev, target, unnamed, open, number);
+        return new CreateCommand(
+                parent, name, mode, umask, rdev, target, unnamed, open, number, builds);
     }
 
     /** Returns the parent. */
@@ -147,8 +164,11 @@ public record CreateCommand(
 
     @Override
     public CommandOutcome apply(InodeRow directory, NamespaceTables tables, Origin origin) {
-        InodeRow created = newInode(directory, tables, origin);
-        tables.putInode(created);
+        InodeRow row = newInode(directory, tables, origin);
+        InodeRow created =
+                InodeEdit.of(row)
+                        .mark(ConstructionRules.ofNew(tables, this, row, directory, origin))
+                        .putUnseen(tables);
         tables.addTo(Counter.LIVE_INODES, 1);
         EarlyChunks.adopt(tables, created, origin.session());
         if (unnamed) {

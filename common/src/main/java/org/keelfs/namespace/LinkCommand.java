@@ -47,6 +47,7 @@ public record LinkCommand(InodeId inode, InodeId parent, Name name)
     public CommandOutcome apply(Plan plan, NamespaceTables tables, Origin origin) {
         InodeEdit linked = InodeEdit.of(plan.inode).addLinks(1).attributesChanged(origin.timeNs());
         linked.linkable = false;
+        linked.mark(ConstructionRules.afterLink(plan.inode, plan.parent));
         InodeEdit directory = InodeEdit.of(plan.parent).contentChanged(origin.timeNs());
         long position = directory.nextPosition++;
         tables.putEntry(

@@ -25,7 +25,8 @@ public sealed interface NamespaceCommand<P>
                 WriteBackCommand,
                 PinCommand,
                 CloneCommand,
-                SetSharedCommand {
+                SetSharedCommand,
+                EndConstructionCommand {
     P check(NamespaceTables tables, Origin origin);
 
     CommandOutcome apply(P plan, NamespaceTables tables, Origin origin);
@@ -62,6 +63,13 @@ public sealed interface NamespaceCommand<P>
     /** Returns whether other mounts may keep using their cached attributes after this command. */
     default boolean isUnseen() {
         return false;
+    }
+
+    /** Whether a mount sends this command for itself, and not for a call of an application. */
+    default boolean isHousekeeping() {
+        return this instanceof WriteBackCommand
+                || this instanceof PinCommand
+                || this instanceof EndConstructionCommand;
     }
 
     /** Runs check and apply. A refusal becomes an outcome. */

@@ -248,7 +248,15 @@ public record RenameCommand(
         } else {
             position = to.nextPosition++;
         }
-        InodeRow moved = place(plan.source.inode, newName, position, newParent, tables, timeNs);
+        InodeRow moved =
+                place(
+                        plan.source.inode,
+                        plan.oldParent,
+                        plan.newParent,
+                        newName,
+                        position,
+                        tables,
+                        timeNs);
         if (moved.isDirectory()) {
             from.addLinks(-1);
             to.addLinks(1);
@@ -266,8 +274,24 @@ public record RenameCommand(
             long timeNs) {
         long oldPosition = plan.source.entry.position();
         long newPosition = target.entry.position();
-        InodeRow moved = place(plan.source.inode, newName, newPosition, newParent, tables, timeNs);
-        InodeRow other = place(target.inode, oldName, oldPosition, oldParent, tables, timeNs);
+        InodeRow moved =
+                place(
+                        plan.source.inode,
+                        plan.oldParent,
+                        plan.newParent,
+                        newName,
+                        newPosition,
+                        tables,
+                        timeNs);
+        InodeRow other =
+                place(
+                        target.inode,
+                        plan.newParent,
+                        plan.oldParent,
+                        oldName,
+                        oldPosition,
+                        tables,
+                        timeNs);
         int gained = (moved.isDirectory() ? 1 : 0) - (other.isDirectory() ? 1 : 0);
         from.addLinks(-gained);
         to.addLinks(gained);
@@ -276,16 +300,20 @@ public record RenameCommand(
 
     private static InodeRow place(
             InodeRow inode,
+            InodeRow from,
+            InodeRow to,
             Name name,
             long position,
-            InodeId parent,
             NamespaceTables tables,
             long timeNs) {
         tables.putEntry(
-                parent, new EntryRow(name, inode.id(), inode.attributes().type(), position));
-        InodeEdit edit = InodeEdit.of(inode).attributesChanged(timeNs);
+                to.id(), new EntryRow(name, inode.id(), inode.attributes().type(), position));
+        InodeEdit edit =
+                InodeEdit.of(inode)
+                        .attributesChanged(timeNs)
+                        .mark(ConstructionRules.afterMove(inode, from, to));
         if (inode.isDirectory()) {
-            edit.parent = parent;
+            edit.parent = to.id();
         }
         return edit.putKeepingContents(tables);
     }

@@ -9,8 +9,9 @@ import org.keelfs.model.InodeId;
 /**
  * Decides which of a mount's queued commands still run when its session resumes after a suspension.
  * The first failure drops the rest, because later commands may depend on it (decision 0125).
- * Write-backs and pins are exceptions, which depend only on their own file. The server applies this
- * rule within a batch, and the mount across batches. Not thread-safe.
+ * Write-backs, pins and the ends of constructions are exceptions, which depend only on their own
+ * inode. The server applies this rule within a batch, and the mount across batches. Not
+ * thread-safe.
  */
 public final class Replay {
     private final Set<InodeId> withoutContents = new LinkedHashSet<>();
@@ -27,17 +28,13 @@ public final class Replay {
     public boolean admits(NamespaceCommand<?> command) {
         return switch (command) {
             case WriteBackCommand writeBack -> !withoutContents.contains(writeBack.inode());
-            case PinCommand _ -> true;
-            default -> !stopped;
+            default -> command.isHousekeeping() || !stopped;
         };
     }
 
     /** Records that a command has failed, or was not admitted. */
     public void onFailed(NamespaceCommand<?> command) {
-        stopped |=
-                !(command instanceof WriteBackCommand
-                        || command instanceof PinCommand
-                        || setsOnlyTimes(command));
+        stopped |= !(command.isHousekeeping() || setsOnlyTimes(command));
         if (beginsContents(command) instanceof InodeId file) {
             withoutContents.add(file);
         }
@@ -60,7 +57,7 @@ public final class Replay {
     public static boolean isChange(NamespaceCommand<?> command) {
         return command instanceof WriteBackCommand writeBack
                 ? writeBack.size() != 0 || writeBack.killSuidgid()
-                : !(command instanceof PinCommand);
+                : !command.isHousekeeping();
     }
 
     /**

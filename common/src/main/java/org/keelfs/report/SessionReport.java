@@ -75,6 +75,9 @@ public final class SessionReport {
             if (mount.getRestarts().getCrashedMs() != 0) {
                 alerts.add(crash(mount));
             }
+            if (mount.getSuspended() && mount.getBusyDirectoriesCount() > 0) {
+                alerts.add(busy(mount));
+            }
             if (!mount.getSuspended() && mount.getRecallMs() >= STUCK_MS) {
                 alerts.add(stuck(mount));
             }
@@ -118,6 +121,17 @@ public final class SessionReport {
                                         ? ""
                                         : "; its certificate is " + mount.getCertificate());
         return new Concern("recall:" + mount.getSession(), text, Duration.ZERO);
+    }
+
+    /** The alert for a suspended mount whose directories under construction keep others out. */
+    private static Concern busy(MountStatus mount) {
+        String text =
+                "busy: other hosts get EBUSY in %s, which %s was building when it became unreachable; if that host never returns: keelfs session evict %d"
+                        .formatted(
+                                Printable.of(String.join(", ", mount.getBusyDirectoriesList())),
+                                name(mount),
+                                mount.getSession());
+        return new Concern("busy:" + mount.getSession(), text, Duration.ZERO);
     }
 
     private static Concern conflicts(MountStatus mount) {

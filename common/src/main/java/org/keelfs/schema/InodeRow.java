@@ -1,5 +1,6 @@
 package org.keelfs.schema;
 
+import org.jspecify.annotations.Nullable;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 
@@ -21,6 +22,7 @@ import org.keelfs.model.InodeId;
  * @param linkable whether it was created by O_TMPFILE and never linked, so that link(2) may give it
  *     a name although its link count is 0
  * @param stamps the session suspensions during which it was changed or locked
+ * @param mark set if it is a directory under construction, or a file that was made in one
  */
 public record InodeRow(
         Attributes attributes,
@@ -32,7 +34,8 @@ public record InodeRow(
         int xattrBytes,
         byte[] target,
         boolean linkable,
-        InodeStamps stamps) {
+        InodeStamps stamps,
+        @Nullable ConstructionMark mark) {
     /** Bit for system.posix_acl_access. */
     public static final int ACCESS_ACL = 1;
 
@@ -72,7 +75,8 @@ public record InodeRow(
                 xattrBytes,
                 target,
                 linkable,
-                InodeStamps.NONE);
+                InodeStamps.NONE,
+                null);
     }
 
     public InodeId id() {
@@ -99,7 +103,8 @@ public record InodeRow(
                 xattrBytes,
                 target,
                 linkable,
-                stamps);
+                stamps,
+                mark);
     }
 
     public boolean hasFlag(int flag) {

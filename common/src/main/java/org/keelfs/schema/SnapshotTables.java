@@ -6,6 +6,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.InodeId;
+import org.keelfs.model.SessionId;
 
 /**
  * Snapshots and their layers. A layer holds the old versions of rows that one snapshot keeps
@@ -35,6 +36,9 @@ public interface SnapshotTables {
 
     /** Begins the deletion of a snapshot, or only hides it if a held backup contains it. */
     void hideOrDelete(SnapshotRow row, long nowMs);
+
+    /** Whether a session was suspended when the snapshot with this number was made. */
+    boolean wasAbsent(int volume, int number, SessionId session);
 
     /** Whether the live rows of the volume are still those of this snapshot. */
     boolean isUnchanged(SnapshotRow row);

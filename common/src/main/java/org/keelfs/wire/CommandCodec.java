@@ -12,6 +12,7 @@ import org.keelfs.model.Name;
 import org.keelfs.namespace.CloneCommand;
 import org.keelfs.namespace.CommandOutcome;
 import org.keelfs.namespace.CreateCommand;
+import org.keelfs.namespace.EndConstructionCommand;
 import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.LinkCommand;
 import org.keelfs.namespace.NamespaceCommand;
@@ -101,6 +102,7 @@ public final class CommandCodec {
                                     .setInode(c.inode().value())
                                     .setPinned(c.pinned()));
             case SetSharedCommand c -> out.setSetShared(encode(c));
+            case EndConstructionCommand c -> out.setEndConstruction(c.directory().value());
             case CloneCommand c ->
                     out.setClone(
                             CloneCommandValue.newBuilder()
@@ -125,6 +127,7 @@ public final class CommandCodec {
                 .setTarget(UnsafeByteOperations.unsafeWrap(c.target()))
                 .setUnnamed(c.unnamed())
                 .setOpen(c.open())
+                .setBuilds(c.builds())
                 .setInode(c.inode())
                 .build();
     }
@@ -221,6 +224,8 @@ public final class CommandCodec {
                     new PinCommand(new InodeId(in.getPin().getInode()), in.getPin().getPinned());
             case CLONE -> decode(in.getClone());
             case SET_SHARED -> decode(in.getSetShared());
+            case END_CONSTRUCTION ->
+                    new EndConstructionCommand(new InodeId(in.getEndConstruction()));
             case COMMAND_NOT_SET ->
                     throw new FsException(Errno.ENOSYS, "a command of an unknown kind");
         };
@@ -236,7 +241,8 @@ public final class CommandCodec {
                 v.getTarget().toByteArray(),
                 v.getUnnamed(),
                 v.getOpen(),
-                v.getInode());
+                v.getInode(),
+                v.getBuilds());
     }
 
     private static RenameCommand decode(RenameCommandValue v) {

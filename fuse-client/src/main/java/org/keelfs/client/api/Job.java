@@ -20,8 +20,8 @@ public final class Job {
     /**
      * Callers that act for many users, such as smbd, or whose process the mount cannot see. A stop
      * would affect all of those users and would never end, so this job is never stopped. Instead,
-     * the metadata server commits each of its changes to directory entries before the reply is
-     * sent.
+     * the metadata server commits each of its changes to directory entries and attributes before
+     * the reply is sent.
      */
     public static final Job GATEWAY = new Job(0, null);
 
@@ -57,6 +57,11 @@ public final class Job {
     /** Whether this is the other job, or one of its descendants. */
     public boolean isWithin(Job other) {
         return equals(other) || (parent != null && parent.isWithin(other));
+    }
+
+    /** Whether this is the other job, or one of the two has started the other. */
+    public boolean isRelatedTo(Job other) {
+        return isWithin(other) || other.isWithin(this);
     }
 
     /** Whether this job or one of its ancestors is stopped. */

@@ -54,8 +54,7 @@ public final class CachedDirectory {
 
     /**
      * A filter that contains all names missing from {@link #children}. It exists for a directory
-     * that was complete until it grew too large, or that several mounts use in turn, and is null
-     * otherwise.
+     * that was complete until it grew too large, and is null otherwise.
      */
     private @Nullable NameFilter names;
 
@@ -118,21 +117,6 @@ public final class CachedDirectory {
     /** Whether {@link #find} recognises nearly all absent names. */
     public synchronized boolean knowsAbsences() {
         return isComplete() || names != null;
-    }
-
-    /**
-     * Adopts a filter, provided that it covers the names of all entries before {@link
-     * #nextPosition}.
-     */
-    public synchronized void learnNames(long ticket, NameFilter all) {
-        if (isGood(ticket)
-                && !dropped
-                && names == null
-                && nextPosition > 0
-                && all.listedTo() >= nextPosition - 1) {
-            names = all;
-            total.addAndGet(NameFilter.ENTRIES);
-        }
     }
 
     /** The inode of "..", or null when unknown. */

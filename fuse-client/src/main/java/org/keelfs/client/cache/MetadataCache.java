@@ -43,13 +43,9 @@ public final class MetadataCache {
     /** Directories to shrink at a time when there are too many entries. */
     private static final int COLDEST = 64;
 
-    /** How many name filters are kept beyond the end of a lease, at 2 MiB each. */
-    private static final int FILTERS_MAX = 8;
-
     /** Heap for all xattrs and symlink targets. One inode may have 256 KiB of xattrs. */
     private static final long EXTRA_BYTES_MAX = 32 << 20;
 
-    private final Cache<InodeId, NameFilter> filters = bounded(FILTERS_MAX).build();
     private final AtomicLong entries = new AtomicLong();
     private final Cache<InodeId, CachedInode> inodes;
     private final Cache<InodeId, CachedDirectory> directories;
@@ -250,30 +246,6 @@ public final class MetadataCache {
         directories.put(inode, CachedDirectory.newlyMade(parent, entries));
     }
 
-    /**
-     * Returns a filter of the names that this mount has listed in a directory under any lease, or
-     * null.
-     */
-    public @Nullable NameFilter namesSeen(InodeId directory) {
-        NameFilter seen = filters.getIfPresent(directory);
-        return seen == null || seen.isFull() ? null : seen;
-    }
-
-    /** Begins an empty {@link #namesSeen}. */
-    public NameFilter beginNamesSeen(InodeId directory) {
-        var seen = new NameFilter();
-        filters.put(directory, seen);
-        return seen;
-    }
-
-    /**
-     * Discards the name filters. A restarted server may have lost an entry of this mount that was
-     * listed early, and may reuse its position for another name.
-     */
-    public void onServerRestarted() {
-        filters.invalidateAll();
-    }
-
     public void forgetDirectory(InodeId inode) {
         directories.invalidate(inode);
     }
@@ -287,7 +259,7 @@ public final class MetadataCache {
     public void clear() {
         extras.invalidateAll();
         inodes.invalidateAll();
-        filters.invalidateAll();
+
         directories.invalidateAll();
     }
 }

@@ -1,7 +1,6 @@
 package org.keelfs.client.cache;
 
 import java.util.BitSet;
-import java.util.List;
 import org.keelfs.model.Name;
 
 /**
@@ -11,42 +10,13 @@ import org.keelfs.model.Name;
  *
  * <p>[1] Bloom: Space/time trade-offs in hash coding with allowable errors, 1970.
  */
-public final class NameFilter {
+final class NameFilter {
     private static final int BITS = 1 << 24;
 
     /** A filter takes as much memory as this many cached entries. */
     static final int ENTRIES = BITS / 8 / 250;
 
     private final BitSet bits = new BitSet(BITS);
-
-    private long listedTo;
-    private int listed;
-
-    NameFilter() {}
-
-    /**
-     * Returns the position up to which the filter contains the names of all entries. This holds
-     * without a lease, because an entry never changes its name, and a new entry gets a higher
-     * position.
-     */
-    public synchronized long listedTo() {
-        return listedTo;
-    }
-
-    /** Adds all entries from {@link #listedTo} up to this position. */
-    public synchronized void onListed(List<CachedDirectory.Listed> entries, long position) {
-        entries.forEach(entry -> add(entry.name()));
-        listed += entries.size();
-        listedTo = Math.max(listedTo, position);
-    }
-
-    /**
-     * Returns whether the false positive rate has reached one in 20. Removed names stay in the
-     * filter.
-     */
-    synchronized boolean isFull() {
-        return listed > BITS / 8;
-    }
 
     synchronized void add(Name name) {
         long hash = hash(name);

@@ -14,7 +14,6 @@ import org.keelfs.client.cache.CachedDirectory.Child;
 import org.keelfs.client.cache.CachedDirectory.Listed;
 import org.keelfs.client.cache.CachedInode;
 import org.keelfs.client.cache.MetadataCache;
-import org.keelfs.client.cache.NameFilter;
 import org.keelfs.client.cache.PrefetchWindow.Batch;
 import org.keelfs.client.inode.DirectoryPage;
 import org.keelfs.client.inode.FileState;
@@ -22,7 +21,6 @@ import org.keelfs.client.inode.Handles;
 import org.keelfs.client.inode.Handles.FileHandle;
 import org.keelfs.client.inode.InodeAccess;
 import org.keelfs.client.inode.InodeReader;
-import org.keelfs.client.inode.InodeUse;
 import org.keelfs.client.kernel.KernelNames;
 import org.keelfs.client.kernel.MovedFiles;
 import org.keelfs.client.lease.LeaseOptions;
@@ -64,9 +62,6 @@ public final class DirectoryOperations {
      * larger one are learned one by one.
      */
     private static final int LOAD_PAGES_MAX = 8;
-
-    /** Reading these pages takes up to this long. */
-    private static final long LOAD_NS = 20_000_000;
 
     private final Leases leases;
     private final MetadataCache cache;
@@ -337,44 +332,19 @@ public final class DirectoryOperations {
     }
 
     /**
-     * Acquires the WRITE lease of a directory, and reads its ACLs and entries.
-     *
-     * @param insists whether to take even a shared directory; if not, that fails with EAGAIN
+     * Acquires the WRITE lease of a directory, and reads its ACLs and entries, or only the first
+     * entries if it is large. Fails with EAGAIN if other mounts share or build the directory.
      */
-    void own(Call call, InodeId directory, boolean insists) {
-        LeaseOptions options = insists ? LeaseOptions.NONE : LeaseOptions.UNLESS_SHARED;
-        try (InodeUse _ = access.use(call, directory, LeaseMode.WRITE, false, options)) {
-            leases.expectUse(directory, LOAD_NS);
-        }
+    void own(Call call, InodeId directory) {
+        access.use(call, directory, LeaseMode.WRITE, false, LeaseOptions.UNLESS_SHARED).close();
         var _ = reader.xattrs(call, directory);
-        loadNames(directory);
-    }
-
-    /**
-     * Reads the entries of a directory into the cache, or only the first ones if it is large. A
-     * mount that takes turns with others reads only the entries that are new since its last time
-     * slice.
-     */
-    private void loadNames(InodeId inode) {
-        CachedDirectory cached = cache.directory(inode);
-        long ticket = cached.ticket();
+        CachedDirectory cached = cache.directory(directory);
         boolean known = cached.knowsAbsences() && cached.nextPosition() > 0;
-        boolean inTimeSlices = !known && leases.isContended(inode);
-        NameFilter seen = inTimeSlices ? cache.namesSeen(inode) : null;
-        long position = seen == null ? 0 : seen.listedTo();
+        long position = 0;
         for (int pages = 0; !known && pages < LOAD_PAGES_MAX; pages++) {
-            DirectoryPage page = fetch(entriesBehind(inode, position));
+            DirectoryPage page = fetch(entriesBehind(directory, position));
             known = page.end();
-            position = known ? page.lastPosition() : page.endsAt();
-            if (inTimeSlices && seen == null && !known) {
-                seen = cache.beginNamesSeen(inode);
-            }
-            if (seen != null) {
-                seen.onListed(page.entries(), position);
-            }
-        }
-        if (seen != null && known) {
-            cached.learnNames(ticket, seen);
+            position = page.endsAt();
         }
     }
 

@@ -49,16 +49,8 @@ public final class FileState implements AutoCloseable {
      */
     public volatile boolean writeRefused;
 
-    /**
-     * Whether a truncation has removed old contents, and no close(2) has begun to store the new
-     * ones.
-     */
-    public volatile boolean wasShortened;
-
-    /**
-     * Whether the file is new in a directory that another mount uses too, until its first close(2).
-     */
-    public volatile boolean isExpectedElsewhere;
+    /** Whether fsync(2) was called on the file. It may be a journal, whose removal must commit. */
+    public volatile boolean wasSynced;
 
     private final FileStates states;
     private final MountRecord record;

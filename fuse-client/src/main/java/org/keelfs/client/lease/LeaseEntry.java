@@ -213,9 +213,7 @@ final class LeaseEntry implements AutoCloseable {
     private void endUse(boolean kernelIo) {
         try (LeaseEntry _ = lock()) {
             holder.endUse(kernelIo);
-            if (busyUntilNs - System.nanoTime() < IDLE_NS) {
-                expectUse(IDLE_NS);
-            }
+            busyUntilNs = System.nanoTime() + IDLE_NS;
             if (holder.isIdle() || (!kernelIo && holder.isWithoutCalls())) {
                 changed.signalAll();
             }
@@ -284,14 +282,6 @@ final class LeaseEntry implements AutoCloseable {
             }
             return holder.isReturnPending(number);
         }
-    }
-
-    /**
-     * Records that an application will probably use the lease again within this time. Takes no
-     * lock.
-     */
-    void expectUse(long withinNs) {
-        busyUntilNs = System.nanoTime() + withinNs;
     }
 
     /**

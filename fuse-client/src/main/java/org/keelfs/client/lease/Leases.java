@@ -198,17 +198,6 @@ public final class Leases {
         }
     }
 
-    /**
-     * Records that an application will probably use this lease again within this time. A recall may
-     * wait for that use.
-     */
-    public void expectUse(InodeId inode, long withinNs) {
-        LeaseEntry entry = entries.get(inode);
-        if (entry != null) {
-            entry.expectUse(withinNs);
-        }
-    }
-
     /** Records that an application has to wait for this lease. Never waits. */
     public void onWanted(InodeId inode) {
         slices.onWanted(inode);

@@ -641,12 +641,12 @@ public final class ClientStack implements AutoCloseable {
                 FsException.require(serving, Errno.EAGAIN, "the mount starts");
                 blockParts.io().yieldEpochs();
                 resumeGate.await(server);
-                cache.onServerRestarted();
+
                 vfs.resume(server);
                 return;
             }
             if (serving) {
-                cache.onServerRestarted();
+
                 vfs.leaseReturns().reclaimAll(server);
             }
             locks.events().reclaimAll(server);

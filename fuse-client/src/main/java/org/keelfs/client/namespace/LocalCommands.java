@@ -2,8 +2,10 @@ package org.keelfs.client.namespace;
 
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.client.api.Job;
@@ -18,10 +20,9 @@ import org.keelfs.namespace.CreateCommand;
 import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.Origin;
-import org.keelfs.namespace.PinCommand;
 import org.keelfs.namespace.RenameCommand;
 import org.keelfs.namespace.SetAttributesCommand;
-import org.keelfs.namespace.WriteBackCommand;
+import org.keelfs.namespace.UnlinkCommand;
 import org.keelfs.schema.InodePool;
 import org.keelfs.schema.SessionRow;
 import org.keelfs.schema.VolumeRow;
@@ -38,6 +39,10 @@ final class LocalCommands {
     private final VolumeRow volume;
     private final CommandQueue<QueuedCommand> queue;
     private final Set<InodeId> pins = new HashSet<>();
+
+    /** For each job, the number of its last queued command that takes a name away. */
+    private final Map<Job, Long> lastRemovals = new HashMap<>();
+
     private SessionRow session;
 
     LocalCommands(
@@ -128,7 +133,40 @@ final class LocalCommands {
                             CommandCodec.encode(issued).getSerializedSize(),
                             nowNs);
         }
+        NamespaceCommand<?> last = commands.getLast().command();
+        if (job.canBeStopped()
+                && (last instanceof UnlinkCommand || last instanceof RenameCommand)) {
+            forgetAnsweredRemovals();
+            lastRemovals.put(job, queue.lastNumber());
+        }
         return outcomes;
+    }
+
+    /** Queues a command that reads nothing that the mount caches, and always succeeds. */
+    void queueUndecided(IssuedCommand issued, long nowNs) {
+        var queued = new QueuedCommand(issued, Job.NONE, nowNs, CommandOutcome.DONE);
+        long _ =
+                queue.add(
+                        queued,
+                        CommandOutcome.DONE,
+                        List.of(),
+                        null,
+                        CommandCodec.encode(issued).getSerializedSize(),
+                        nowNs);
+    }
+
+    /** The number of the last removal or rename that this job or a related one has queued, or 0. */
+    long lastRemovalOf(Job job) {
+        forgetAnsweredRemovals();
+        long last = 0;
+        for (Map.Entry<Job, Long> each : lastRemovals.entrySet()) {
+            last = each.getKey().isRelatedTo(job) ? Math.max(last, each.getValue()) : last;
+        }
+        return last;
+    }
+
+    private void forgetAnsweredRemovals() {
+        lastRemovals.values().removeIf(number -> number <= queue.answered());
     }
 
     private static @Nullable InodeId truncated(IssuedCommand issued) {
@@ -142,8 +180,7 @@ final class LocalCommands {
      */
     static boolean isWithin(SessionPrivileges privileges, IssuedCommand issued) {
         Caller caller = issued.caller();
-        return issued.command() instanceof WriteBackCommand
-                || issued.command() instanceof PinCommand
+        return issued.command().isHousekeeping()
                 || (caller.capabilities() == 0
                         && privileges.hasUid(caller.uid())
                         && privileges.hasGid(caller.gid())

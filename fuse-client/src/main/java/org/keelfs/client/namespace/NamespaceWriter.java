@@ -22,6 +22,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.base.LockOrder;
 import org.keelfs.base.Plural;
 import org.keelfs.base.WaitRank;
+import org.keelfs.client.api.Call;
 import org.keelfs.client.api.Job;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.lease.AwaitedUse;
@@ -40,12 +41,12 @@ import org.keelfs.namespace.CommandQueue;
 import org.keelfs.namespace.CommandQueue.Batch;
 import org.keelfs.namespace.CommandQueue.Item;
 import org.keelfs.namespace.CreateCommand;
+import org.keelfs.namespace.EndConstructionCommand;
 import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.LinkCommand;
 import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.PinCommand;
 import org.keelfs.namespace.SetXattrCommand;
-import org.keelfs.namespace.WriteBackCommand;
 import org.keelfs.schema.InodePool;
 import org.keelfs.schema.SessionRow;
 import org.keelfs.schema.VolumeOwner;
@@ -93,6 +94,7 @@ public final class NamespaceWriter {
 
     private final LocalCommands local;
     private final CoveredNames names;
+    private final Constructions constructions;
     private final MountRecord record;
 
     /** What the {@link #record} has of the queue, in its order. */
@@ -141,6 +143,7 @@ public final class NamespaceWriter {
         this.cache = cache;
         this.enabled = enabled;
         this.names = new CoveredNames(leases, () -> unsettled.get() == 0);
+        this.constructions = new Constructions(session::id);
         this.timeoutMs = timeoutMs;
         this.deadlines = new Deadlines(timeoutMs, session.deadlines().progress());
         VolumeInfo v = session.volume();
@@ -194,6 +197,11 @@ public final class NamespaceWriter {
         return names;
     }
 
+    /** The directories in which jobs may queue new names. */
+    public Constructions constructions() {
+        return constructions;
+    }
+
     /** Returns whether no command is queued or being decided. Never waits. */
     public boolean isIdle() {
         return idle;
@@ -243,14 +251,18 @@ public final class NamespaceWriter {
             Job job, List<IssuedCommand> commands, AwaitedUse use) {
         // A resumption needs this lock, so no stop can begin between here and the decision.
         job.requireRunning();
-        if (!enabled) {
+        if (!enabled || job.equals(Job.GATEWAY)) {
             return null;
         }
         idle = false;
         try {
-            return queue.isFull() || !arePermitted(commands)
-                    ? null
-                    : runLocally(job, commands, use);
+            synchronized (constructions) {
+                boolean isAdmitted =
+                        job.equals(Job.NONE) || constructions.admits(commands.getLast().command());
+                return queue.isFull() || !isAdmitted || !arePermitted(commands)
+                        ? null
+                        : runLocally(job, commands, use);
+            }
         } finally {
             idle = queue.isEmpty();
         }
@@ -293,8 +305,20 @@ public final class NamespaceWriter {
         if (commands.getLast().command() instanceof CreateCommand) {
             leases.onMade(last.inodeOrThrow().inode(), use);
         }
+        constructions.onQueued(commands.getLast().command(), last);
         wakeSender();
         return last;
+    }
+
+    /** Queues the removal of a directory's mark, after its closed files have been stored. */
+    public synchronized void endConstruction(InodeId directory) {
+        idle = false;
+        if (constructions.remove(directory)) {
+            local.queueUndecided(
+                    issue(Caller.ROOT, new EndConstructionCommand(directory)), System.nanoTime());
+            wakeSender();
+        }
+        idle = queue.isEmpty();
     }
 
     private void addToRecord(QueuedChange change) {
@@ -348,28 +372,7 @@ public final class NamespaceWriter {
     public List<CommandOutcome> submit(
             Job job, List<IssuedCommand> commands, Consumer<SubmitReply> onArrival) {
         LockOrder.beforeWait(WaitRank.OTHER_MOUNT);
-        return send(job, commands, this::drain, onArrival);
-    }
-
-    /**
-     * Like {@link #submit(Job, List, Consumer)}, but lets the commands overtake the queued sizes
-     * and times of files that no open {@link #change} concerns. In a shared directory, where every
-     * change waits for the server, that saves a round trip.
-     */
-    public List<CommandOutcome> submitBeforeSizes(
-            Job job, List<IssuedCommand> commands, Consumer<SubmitReply> onArrival) {
-        LockOrder.beforeWait(WaitRank.OTHER_MOUNT);
-        return send(job, commands, this::drainExceptOtherSizes, onArrival);
-    }
-
-    private synchronized void drainExceptOtherSizes() {
-        for (Item<QueuedCommand> item : queue.unanswered().reversed()) {
-            if (!(item.payload().command() instanceof WriteBackCommand size)
-                    || changing.contains(size.inode())) {
-                await(item.number());
-                return;
-            }
-        }
+        return send(job, commands, onArrival);
     }
 
     /**
@@ -377,16 +380,14 @@ public final class NamespaceWriter {
      * The server lets them overtake all other requests, so the caller may hold leases and locks.
      */
     public List<CommandOutcome> submitOwned(Job job, List<IssuedCommand> commands) {
-        return send(job, commands, this::drain, _ -> {});
+        return send(job, commands, _ -> {});
     }
 
     private List<CommandOutcome> send(
-            Job job,
-            List<IssuedCommand> commands,
-            Runnable sendEarlier,
-            Consumer<SubmitReply> onArrival) {
+            Job job, List<IssuedCommand> commands, Consumer<SubmitReply> onArrival) {
+
         var batch = new DirectBatch(job, commands, leases, unsettled);
-        sendEarlier.run();
+        drain();
         Consumer<SubmitReply> learn =
                 reply -> {
                     // After a pause, a grant may be broken by now.
@@ -560,6 +561,24 @@ public final class NamespaceWriter {
             if (losses != lossesBefore) {
                 throw new FsException(
                         Errno.EIO, "metadata operations were lost while this host was unreachable");
+            }
+        }
+    }
+
+    /**
+     * Waits until the server has the removals that a job has queued, before it changes a file that
+     * others can open. Otherwise they could see new contents beside a name that declares the old
+     * ones valid.
+     */
+    public void awaitRemovals(Call call, InodeId file) {
+        if (idle) {
+            return;
+        }
+        synchronized (this) {
+            long last = local.lastRemovalOf(call.job());
+            if (last != 0 && !constructions.protects(file)) {
+                call.beforeWait(WaitRank.SERVER);
+                await(last);
             }
         }
     }
@@ -750,6 +769,7 @@ public final class NamespaceWriter {
         List<Item<QueuedCommand>> lost;
         synchronized (this) {
             lost = queue.onLost();
+            constructions.onSessionLost();
             removeAnsweredFromRecord();
             replay = null;
             losses += lost.isEmpty() ? 0 : 1;

@@ -13,7 +13,6 @@ import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.PinCommand;
 import org.keelfs.namespace.Replay;
-import org.keelfs.namespace.WriteBackCommand;
 
 /**
  * A command that the mount has decided under its leases, and that the server has yet to confirm.
@@ -55,7 +54,7 @@ public record QueuedCommand(IssuedCommand issued, Job job, long sinceNs, Command
      * @param number the position of the command in the queue
      */
     Stream<QueuedChange> facts(long number) {
-        if (command() instanceof WriteBackCommand || command() instanceof PinCommand) {
+        if (command().isHousekeeping()) {
             return Stream.empty();
         }
         int stopped = Replay.setsOnlyTimes(command()) ? 0 : job.id();

@@ -472,7 +472,7 @@ final class AttributeOperations {
             state.pages.onTruncation(kernel.watchReply());
             file.onResized(size, attributes.mtimeNs(), chunkBytes);
             if (size < old) {
-                state.wasShortened = true;
+
                 if (!truncateBytes(state.inode, old, size, flushesBefore)) {
                     file.mayHold(old);
                 }

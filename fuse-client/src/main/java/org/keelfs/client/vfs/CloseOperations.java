@@ -11,7 +11,9 @@ import org.keelfs.client.inode.Handles;
 import org.keelfs.client.inode.Handles.FileHandle;
 import org.keelfs.client.inode.InodeAccess;
 import org.keelfs.client.inode.UnlinkGrace;
+import org.keelfs.client.inode.WriteBacks;
 import org.keelfs.client.lease.Leases;
+import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.model.InodeId;
 
 /**
@@ -26,15 +28,26 @@ final class CloseOperations {
     private final Handles handles;
     private final UnlinkGrace kept;
     private final FreeSpace freeSpace;
-    private final CloseWriteBack writeBack;
+    private final ClosedFiles closed;
+    private final WriteBacks writeBacks;
+    private final NamespaceWriter writer;
+    private final boolean waits;
 
+    /**
+     * @param waits {@link VfsOptions#syncClose}
+     */
     CloseOperations(
             VfsParts parts,
             Handles handles,
             UnlinkGrace kept,
             FreeSpace freeSpace,
-            CloseWriteBack writeBack) {
-        this.writeBack = writeBack;
+            WriteBacks writeBacks,
+            ClosedFiles closed,
+            boolean waits) {
+        this.closed = closed;
+        this.writeBacks = writeBacks;
+        this.writer = parts.writer();
+        this.waits = waits;
         this.leases = parts.leases();
         this.data = parts.data();
         this.writers = parts.writers();
@@ -55,11 +68,19 @@ final class CloseOperations {
         if (open == null || !open.isWritable()) {
             return;
         }
-        writeBack.onClose(call, inode);
+        if (waits) {
+            call.beforeWait(WaitRank.SERVER);
+            data.flush(inode);
+            try (FileState state = access.lock(call, inode)) {
+                writeBacks.sendLocked(state);
+            }
+            writer.sync();
+        }
         FsException failure = storeIfSpaceIsShort(call, inode);
         writers.forgetIfSaved(inode);
         try (FileState state = access.lock(call, inode)) {
             Errno error = state.errors.after(open.errorsSeen());
+            closed.onClose(open.job, state, error != null || failure != null);
             if (error != null) {
                 throw state.lostWrite(error);
             }

@@ -81,6 +81,7 @@ public final class Departure {
      */
     public void describe(ReleasedSession.Builder session) {
         require(flush.unsaved().isEmpty() && parts.writer().isIdle(), "changes are not saved yet");
+        require(parts.writer().constructions().isEmpty(), "directories are under construction");
         require(kernelNames.tryTakeBackAll(), "the kernel still has directory entries");
         Set<InodeId> inUse = new LinkedHashSet<>(grace.awaitingUnpin());
         parts.states().all().stream()

@@ -23,7 +23,7 @@ import org.keelfs.wire.proto.MetadataProto.SubmitReply;
  * replies that other calls receive, and they keep the result only under a lease.
  */
 final class DirectoryChange implements AutoCloseable {
-    private final Leases leases;
+
     private final NamespaceWriter writer;
     private final MetadataCache cache;
     private final InodeId inode;
@@ -45,7 +45,7 @@ final class DirectoryChange implements AutoCloseable {
         List<InodeId> changing = new ArrayList<>(List.of(others));
         changing.add(inode);
         this.change = writer.change(changing);
-        this.leases = leases;
+
         this.writer = writer;
         this.cache = cache;
         this.inode = inode;
@@ -66,10 +66,7 @@ final class DirectoryChange implements AutoCloseable {
      * @param onArrival as for {@link MetadataSession#call}
      */
     CommandOutcome submit(Job job, List<IssuedCommand> commands, Consumer<SubmitReply> onArrival) {
-        List<CommandOutcome> outcomes =
-                leases.isSharedDirectory(inode)
-                        ? writer.submitBeforeSizes(job, commands, onArrival)
-                        : writer.submit(job, commands, onArrival);
+        List<CommandOutcome> outcomes = writer.submit(job, commands, onArrival);
         settled = true;
         return outcomes.getLast().orThrow();
     }

@@ -66,6 +66,7 @@ final class FileOperations {
     private final WriteBacks writeBacks;
     private final LockOperations locks;
     private final FreeSpace freeSpace;
+    private final ClosedFiles closed;
     private final XattrOperations xattrs;
 
     final DirectOperations direct;
@@ -77,7 +78,9 @@ final class FileOperations {
             KernelCache kernel,
             WriteBacks writeBacks,
             LockOperations locks,
-            FreeSpace freeSpace) {
+            FreeSpace freeSpace,
+            ClosedFiles closed) {
+        this.closed = closed;
         this.writer = parts.writer();
         this.leases = parts.leases();
         this.writers = parts.writers();
@@ -640,6 +643,7 @@ final class FileOperations {
             if (failure != null) {
                 throw failure;
             }
+            state.wasSynced = true;
             OwnedFile file = state.ownedOrNull();
             if (file != null) {
                 data.tellAllocatedDelta(inode, file::addAllocated);
@@ -651,6 +655,7 @@ final class FileOperations {
                 state.awaitSent();
             }
         }
+        closed.onSync(call, inode);
         // The file's directory entries may depend on commands that are newer than the file.
         writer.sync();
         writers.forgetIfSaved(inode);

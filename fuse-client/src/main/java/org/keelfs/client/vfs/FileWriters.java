@@ -78,6 +78,7 @@ final class FileWriters {
      * @throws org.keelfs.base.FsException EIO if its job was stopped while the call waited
      */
     void beforeWrite(Call call, FileState state) {
+        writer.awaitRemovals(call, state.inode);
         // A caller without a job is tracked only beside others, whose times would hide its write.
         boolean hasJob = !call.job().equals(Job.NONE);
         if (!hasJob && !byFile.containsKey(state.inode)) {

@@ -36,8 +36,15 @@ public final class FinalFlush {
     private final KernelCache kernel;
 
     private final FileWriters writers;
+    private final ClosedFiles closed;
 
-    FinalFlush(VfsParts parts, WriteBacks writeBacks, DirectOperations direct, KernelCache kernel) {
+    FinalFlush(
+            VfsParts parts,
+            WriteBacks writeBacks,
+            DirectOperations direct,
+            KernelCache kernel,
+            ClosedFiles closed) {
+        this.closed = closed;
         this.direct = direct;
         this.writer = parts.writer();
         this.data = parts.data();
@@ -68,6 +75,7 @@ public final class FinalFlush {
 
     /** Makes everything durable. Tries all files, and then throws the first failure. */
     public void flushAll() {
+        closed.endConstructions();
         flush(data.dirtyInodes(), states.all().stream().map(state -> state.inode).toList());
     }
 
@@ -111,6 +119,7 @@ public final class FinalFlush {
      *     the report meant for them
      */
     public void syncAndReport(boolean owner) {
+        closed.endConstructions();
         storeChanges();
         List<FileState> lost = takeUnreportedStates(owner);
         boolean isForSpace = lost.stream().allMatch(state -> state.errors.after(0) == Errno.ENOSPC);

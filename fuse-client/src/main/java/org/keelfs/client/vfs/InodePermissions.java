@@ -7,7 +7,6 @@ import org.keelfs.base.FsException;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.cache.CachedInode;
 import org.keelfs.client.cache.MetadataCache;
-import org.keelfs.client.directory.DirectoryDelegation;
 import org.keelfs.client.inode.UnlinkGrace;
 import org.keelfs.client.kernel.KernelNames;
 import org.keelfs.client.meta.MetadataSession;
@@ -28,7 +27,7 @@ public final class InodePermissions {
     private final MetadataSession session;
     private final UnaryOperator<InodeId> inodeOf;
     private final KernelNames kernelNames;
-    private final DirectoryDelegation delegation;
+
     private final UnlinkGrace kept;
 
     InodePermissions(
@@ -36,13 +35,12 @@ public final class InodePermissions {
             MetadataSession session,
             UnaryOperator<InodeId> inodeOf,
             KernelNames kernelNames,
-            DirectoryDelegation delegation,
             UnlinkGrace kept) {
         this.parts = parts;
         this.session = session;
         this.inodeOf = inodeOf;
         this.kernelNames = kernelNames;
-        this.delegation = delegation;
+
         this.kept = kept;
     }
 
@@ -76,7 +74,7 @@ public final class InodePermissions {
     }
 
     private Attributes attributes(Call call, InodeId inode) {
-        delegation.beforeLook(call, inode);
+
         try {
             return parts.reader().permissions(call, inode);
         } catch (FsException e) {

@@ -51,8 +51,8 @@ import org.keelfs.wire.proto.MetadataProto.SubmitReply;
 
 /**
  * Implements lookup and all calls that create directory entries. Lookups are served from the cache
- * while a lease covers the directory. A creation is applied locally if the directory is delegated
- * to this mount, and is otherwise sent to the server.
+ * while a lease covers the directory. A creation is applied locally if this mount is building the
+ * directory, and is otherwise sent to the server.
  */
 final class NamespaceOperations {
 
@@ -75,6 +75,7 @@ final class NamespaceOperations {
     private final DirectoryDelegation delegation;
     private final CoveredNames covered;
     private final KernelCache kernel;
+    private final ClosedFiles closed;
 
     NamespaceOperations(
             VfsParts parts,
@@ -84,7 +85,9 @@ final class NamespaceOperations {
             DirectoryPrefetcher ahead,
             OpenOperations files,
             DirectoryDelegation delegation,
+            ClosedFiles closed,
             KernelCache kernel) {
+        this.closed = closed;
         this.covered = parts.writer().names();
         this.kernel = kernel;
         this.leases = parts.leases();
@@ -121,7 +124,7 @@ final class NamespaceOperations {
             cache.sawAt(parent.snapshotDirectory(), parent, name);
             return entry(parent, name, reader.attributes(call, parent.snapshotDirectory()));
         }
-        delegation.beforeLook(call, parent);
+
         ahead.beforeLookup(call, parent, name);
         Attributes found = find(call, parent, name, !kernel.obeysTimeouts());
         MovedFiles.ToldName other = moved.otherName(found.inode(), parent, name);
@@ -325,16 +328,30 @@ final class NamespaceOperations {
                 link.length <= CreateCommand.ENCRYPTED_TARGET_BYTES_MAX,
                 Errno.ENAMETOOLONG,
                 "the target of a symlink is too long");
+        boolean builds =
+                (mode & ~0xFFF) == FileType.DIRECTORY.modeBits()
+                        && call.job().canBeStopped()
+                        && writer.isEnabled();
         IssuedCommand command =
                 writer.issue(
                         call.caller(),
                         new CreateCommand(
-                                parent, name, mode, call.umask(), rdev, link, false, true, 0));
+                                parent,
+                                name,
+                                mode,
+                                call.umask(),
+                                rdev,
+                                link,
+                                false,
+                                true,
+                                0,
+                                builds));
         try (CoveredNames.PendingChange entry = covered.beginChange(command.command())) {
-            CommandOutcome local =
-                    delegation.beforeChange(call, parent, parent)
-                            ? writer.tryLocal(call.job(), List.of(command), use)
-                            : null;
+            CommandOutcome local = null;
+            if (delegation.beforeChange(call, parent, parent)) {
+                closed.beforeQueueing(call, null);
+                local = writer.tryLocal(call.job(), List.of(command), use);
+            }
             return local != null
                     ? own(local.inodeOrThrow())
                     : createAtServer(call, command, entry, target, use);
@@ -348,6 +365,7 @@ final class NamespaceOperations {
             byte @Nullable [] target,
             AwaitedUse use) {
         call.beforeWait(WaitRank.OTHER_MOUNT);
+        closed.beforeCommit(call, null);
         InodeId parent = command.command().changedEntries().getFirst().directory();
         Name name = command.command().changedEntries().getFirst().name();
         Map<Name, byte[]> xattrs = xattrsOfNew(parent);
@@ -395,6 +413,9 @@ final class NamespaceOperations {
             byte @Nullable [] target,
             AwaitedUse use,
             Consumer<InodeId> onLeased) {
+        if (result.getBuilds()) {
+            writer.constructions().begin(new InodeId(result.getInode().getInode()));
+        }
         Runnable learn =
                 () -> {
                     Attributes attributes = AttributesCodec.decode(result.getInode());
@@ -439,15 +460,8 @@ final class NamespaceOperations {
             Attributes attributes =
                     quotas.create(
                             call, parent, () -> create(call, parent, name, fileMode, 0, null, use));
-            var created =
-                    new Created(
-                            entry(parent, name, attributes),
-                            openNew(call, attributes.inode(), flags, use));
-            if (delegation.isShared(parent)
-                    && states.ifPresent(attributes.inode()) instanceof FileState state) {
-                state.isExpectedElsewhere = true;
-            }
-            return created;
+            return new Created(
+                    entry(parent, name, attributes), openNew(call, attributes.inode(), flags, use));
         } catch (FsException e) {
             if (e.errno() == Errno.EEXIST && (flags & OpenFlags.EXCLUSIVE) == 0) {
                 return openExisting(call, parent, name, flags);
@@ -560,11 +574,16 @@ final class NamespaceOperations {
         if (mayDecide && leases.covers(parent, LeaseMode.WRITE)) {
             ahead.beforeChange(call, inode);
         }
+        if (mayDecide) {
+            closed.beforeQueueing(call, null);
+        }
         CommandOutcome local = mayDecide ? writer.tryLocal(call.job(), command) : null;
         if (local != null) {
             return entry(parent, name, reader.overlay(local.inodeOrThrow()));
         }
         call.beforeWait(WaitRank.OTHER_MOUNT);
+        closed.beforeMove(call, inode);
+        closed.beforeCommit(call, null);
         try (DirectoryChange change = beginChange(parent, inode)) {
             CommandOutcome done =
                     change.submit(call.job(), List.of(command.checkingQuota(needsServer)));

@@ -9,7 +9,6 @@ import org.keelfs.base.FsException;
 import org.keelfs.client.cache.CachedInode;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.data.FileData;
-import org.keelfs.client.directory.DirectoryDelegation;
 import org.keelfs.client.inode.FileState;
 import org.keelfs.client.inode.FileStates;
 import org.keelfs.client.inode.InodeAccess;
@@ -49,7 +48,7 @@ final class Recalls implements RecallTarget {
     private final InodeAccess access;
     private final KernelNames kernelNames;
     private final WriteBacks writeBacks;
-    private final DirectoryDelegation delegation;
+    private final ClosedFiles closed;
     private final OpenFilePins openPins;
     private final DirectOperations direct;
 
@@ -60,7 +59,7 @@ final class Recalls implements RecallTarget {
             VfsParts parts,
             KernelNames kernelNames,
             WriteBacks writeBacks,
-            DirectoryDelegation delegation,
+            ClosedFiles closed,
             OpenFilePins openPins,
             DirectOperations direct) {
         this.direct = direct;
@@ -71,7 +70,7 @@ final class Recalls implements RecallTarget {
         this.states = parts.states();
         this.access = parts.access();
         this.kernelNames = kernelNames;
-        this.delegation = delegation;
+        this.closed = closed;
         this.writeBacks = writeBacks;
         this.lostFiles = new LostFiles(cache, data);
     }
@@ -132,6 +131,7 @@ final class Recalls implements RecallTarget {
     @Override
     public void beforeReturn(
             InodeId inode, LeaseMode held, LeaseMode keep, ReturnLeaseRequest.Builder request) {
+        closed.onRecalled(inode);
         boolean doubt = false;
         if (held == LeaseMode.WRITE && states.ifPresent(inode) != null) {
             doubt = !flush(inode);
@@ -156,7 +156,7 @@ final class Recalls implements RecallTarget {
         if (last != null && held.covers(LeaseMode.READ) && !doubt) {
             data.settle(inode, request.getGeneration(), last.attributes().version());
         }
-        delegation.onReturned(inode, held);
+
         boolean trimmed = disown(inode, held);
         request.setTrimmed(trimmed && !doubt);
         empty(inode, keep);

@@ -42,10 +42,10 @@ import org.keelfs.wire.CommandCodec;
 import org.keelfs.wire.proto.MetadataProto.SubmitReply;
 
 /**
- * Implements unlink, rmdir and rename. A command is applied locally if its directories are
- * delegated to this mount, and is otherwise sent to the server. An inode that loses its last link
- * while it is open, or might be opened shortly, is pinned at the server so that it outlives its
- * directory entry.
+ * Implements unlink, rmdir and rename. A command is applied locally if {@link DirectoryDelegation}
+ * allows that, and is otherwise sent to the server. An inode that loses its last link while it is
+ * open, or might be opened shortly, is pinned at the server so that it outlives its directory
+ * entry.
  */
 final class UnlinkRenameOperations {
     /**
@@ -72,6 +72,7 @@ final class UnlinkRenameOperations {
     private final UnlinkGrace kept;
     private final DirectoryPrefetcher prefetcher;
     private final FreeSpace freeSpace;
+    private final ClosedFiles closed;
 
     UnlinkRenameOperations(
             VfsParts parts,
@@ -80,7 +81,9 @@ final class UnlinkRenameOperations {
             DirectoryDelegation delegation,
             UnlinkGrace kept,
             DirectoryPrefetcher prefetcher,
-            FreeSpace freeSpace) {
+            FreeSpace freeSpace,
+            ClosedFiles closed) {
+        this.closed = closed;
         this.leases = parts.leases();
 
         this.writer = parts.writer();
@@ -142,6 +145,7 @@ final class UnlinkRenameOperations {
             return;
         }
         call.beforeWait(WaitRank.OTHER_MOUNT);
+        closed.beforeCommit(call, victim);
         grants.beforeSubmit();
         List<IssuedCommand> commands = new ArrayList<>(2);
         boolean pinned = pinIfOpen(victim, mayKeep(victim), commands);
@@ -174,11 +178,12 @@ final class UnlinkRenameOperations {
         }
         boolean mayDecide =
                 command.command() instanceof UnlinkCommand
-                        ? delegation.beforeRemoval(call, one)
+                        ? delegation.beforeRemoval(call, one, wasSynced(victim))
                         : delegation.beforeChange(call, one, other);
         if (!mayDecide) {
             return null;
         }
+        closed.beforeQueueing(call, victim);
         if (victim == null) {
             return onRemovedLocally(writer.tryLocal(call.job(), command), null);
         }
@@ -212,6 +217,13 @@ final class UnlinkRenameOperations {
             }
         }
         return onRemovedLocally(outcome, victim);
+    }
+
+    private boolean wasSynced(@Nullable Attributes victim) {
+        return victim != null
+                && victim.isRegular()
+                && states.ifPresent(victim.inode()) instanceof FileState state
+                && state.wasSynced;
     }
 
     /**
@@ -324,6 +336,10 @@ final class UnlinkRenameOperations {
      * different file since the lookup, the command itself pins that file.
      */
     private void notePin(CommandOutcome done, @Nullable InodeId lookedUp) {
+        if (done.unlinked() instanceof InodeId unlinked
+                && !(done.inode() instanceof Attributes left && left.linkCount() > 0)) {
+            closed.onUnnamed(unlinked);
+        }
         if (done.unlinked() != null
                 && done.inode() instanceof Attributes victim
                 && victim.linkCount() == 0) {
@@ -494,6 +510,11 @@ final class UnlinkRenameOperations {
             return;
         }
         call.beforeWait(WaitRank.OTHER_MOUNT);
+        closed.beforeMove(call, source.inode());
+        if (victim != null && !replaces) {
+            closed.beforeMove(call, victim.inode());
+        }
+        closed.beforeCommit(call, taken);
         grants.beforeSubmit();
         List<IssuedCommand> commands = new ArrayList<>(2);
         boolean pinned = replaces && pinIfOpen(victim, mayKeep(victim), commands);

@@ -88,6 +88,7 @@ public final class Vfs implements FileSystem {
     private final AttributeOperations attributes;
     private final OpenOperations opens;
     private final CloseOperations closes;
+    private final ClosedFiles closed;
     private final FileOperations files;
     private final SpaceOperations space;
     private final CopyOperations copies;
@@ -95,7 +96,7 @@ public final class Vfs implements FileSystem {
     private final UnlinkGrace unlinkGrace;
     private final OpenFilePins openPins;
     private final MountQuotas quotas;
-    private final DirectoryDelegation delegation;
+
     private final UnlinkRenameOperations removals;
     private final DirectoryOperations directories;
     private final DirectoryPrefetcher ahead;
@@ -171,26 +172,39 @@ public final class Vfs implements FileSystem {
                 new DirectoryPrefetcher(
                         leases, cache, data, states, reader, directories, session::execute);
         this.opens = openOperations(parts);
-        var atClose = new CloseWriteBack(parts, writeBacks, session::execute, options.syncClose());
-        this.closes = new CloseOperations(parts, handles, unlinkGrace, freeSpace, atClose);
+        this.closed = new ClosedFiles(parts, writeBacks);
+        this.closes =
+                new CloseOperations(
+                        parts,
+                        handles,
+                        unlinkGrace,
+                        freeSpace,
+                        writeBacks,
+                        closed,
+                        options.syncClose());
         this.files =
-                new FileOperations(parts, clock, handles, kernel, writeBacks, locks, freeSpace);
+                new FileOperations(
+                        parts, clock, handles, kernel, writeBacks, locks, freeSpace, closed);
         this.space = new SpaceOperations(parts, clock, meta, kernel, files, writeBacks);
         this.copies = new CopyOperations(parts, files, writeBacks, chunkBytes);
-        this.delegation = new DirectoryDelegation(leases, writer, directories);
+        var delegation = new DirectoryDelegation(leases, writer, directories);
         this.names =
                 new NamespaceOperations(
-                        parts, meta, kernelNames, moved, ahead, opens, delegation, kernel);
+                        parts, meta, kernelNames, moved, ahead, opens, delegation, closed, kernel);
         this.removals =
                 new UnlinkRenameOperations(
-                        parts, names, writeBacks, delegation, unlinkGrace, ahead, freeSpace);
+                        parts,
+                        names,
+                        writeBacks,
+                        delegation,
+                        unlinkGrace,
+                        ahead,
+                        freeSpace,
+                        closed);
         this.xattrs = new XattrOperations(parts);
         this.packed = new PackOperations(parts, writeBacks, this::in);
-        this.permissions =
-                new InodePermissions(
-                        parts, session, this::in, kernelNames, delegation, unlinkGrace);
-        this.recalls =
-                new Recalls(parts, kernelNames, writeBacks, delegation, openPins, files.direct);
+        this.permissions = new InodePermissions(parts, session, this::in, kernelNames, unlinkGrace);
+        this.recalls = new Recalls(parts, kernelNames, writeBacks, closed, openPins, files.direct);
         this.leaseReturns = new LeaseReturns(session, leases, kernel, recalls);
         this.sender =
                 new CommandSender(session, writer, leases, leaseReturns, cache, states::onLost);
@@ -280,6 +294,7 @@ public final class Vfs implements FileSystem {
     public void sendSettled() {
         kernelNames.sweep();
         writers.sweep();
+        closed.tick();
         reader.shared().sweep();
         files.direct.tick(leaseReturns);
         try {
@@ -303,7 +318,7 @@ public final class Vfs implements FileSystem {
 
     /** Returns an object that saves all changes at unmount. */
     public FinalFlush finalFlush() {
-        return new FinalFlush(resumption.parts(), writeBacks, files.direct, kernel);
+        return new FinalFlush(resumption.parts(), writeBacks, files.direct, kernel, closed);
     }
 
     /** Returns the steps with which this process prepares for a planned restart. */
@@ -427,9 +442,7 @@ public final class Vfs implements FileSystem {
 
     private Entry make(
             Call call, InodeId parent, Name name, int mode, int rdev, byte @Nullable [] target) {
-        Entry made = names.make(jobs.admit(call), in(parent), name, mode, rdev, target);
-        delegation.afterCall(call, in(parent));
-        return out(made);
+        return out(names.make(jobs.admit(call), in(parent), name, mode, rdev, target));
     }
 
     @Override
@@ -446,21 +459,17 @@ public final class Vfs implements FileSystem {
 
     @Override
     public Entry link(Call call, InodeId inode, InodeId newParent, Name newName) {
-        Entry linked = names.link(jobs.admit(call), in(inode), in(newParent), newName);
-        delegation.afterCall(call, in(newParent));
-        return out(linked);
+        return out(names.link(jobs.admit(call), in(inode), in(newParent), newName));
     }
 
     @Override
     public void unlink(Call call, InodeId parent, Name name) {
         removals.remove(jobs.admit(call), in(parent), name, false);
-        delegation.afterCall(call, in(parent));
     }
 
     @Override
     public void removeDirectory(Call call, InodeId parent, Name name) {
         removals.remove(jobs.admit(call), in(parent), name, true);
-        delegation.afterCall(call, in(parent));
     }
 
     @Override
@@ -474,7 +483,6 @@ public final class Vfs implements FileSystem {
         InodeId from = in(oldParent);
         InodeId to = in(newParent);
         removals.rename(jobs.admit(call), from, oldName, to, newName, flags);
-        delegation.afterCall(call, to);
         kernelNames.move(from, oldName, to, newName);
         if ((flags & RenameCommand.EXCHANGE) != 0) {
             kernelNames.move(to, newName, from, oldName);
@@ -493,7 +501,6 @@ public final class Vfs implements FileSystem {
     @Override
     public CachedAttributes getAttributes(Call call, InodeId inode, boolean forSize) {
         kernelNames.awaitExpired(call, in(inode));
-        delegation.beforeLook(call, in(inode));
         boolean onlyPermissions =
                 !forSize
                         && leases.mode(in(inode)).isShared()
@@ -501,15 +508,11 @@ public final class Vfs implements FileSystem {
         if (onlyPermissions && reader.shared().cached(in(inode)) instanceof CachedInode shared) {
             return new CachedAttributes(out(shared.attributes()), 0);
         }
-        if (!onlyPermissions) {
-            delegation.beforeStat(call, in(inode));
-        }
+
         ahead.beforeAttributes(call, in(inode));
         Attributes now = attributes.get(call, in(inode), forSize);
         lookups.onAttributes(call, in(inode), opens.isUnnamed(now));
-        if (!onlyPermissions) {
-            delegation.afterCall(call, in(inode));
-        }
+
         if (states.ifPresent(in(inode)) instanceof FileState state && state.pages.mayExist()) {
             long mtimeNs =
                     state.inKernel.mtime.forReply(
@@ -574,7 +577,6 @@ public final class Vfs implements FileSystem {
 
     @Override
     public Opened open(Call call, InodeId inode, int flags) {
-        delegation.onOtherWork(call);
         try {
             return opens.open(opening(call, flags), in(inode), flags);
         } catch (FsException e) {
@@ -594,9 +596,7 @@ public final class Vfs implements FileSystem {
 
     @Override
     public Created create(Call call, InodeId parent, Name name, int mode, int flags) {
-        Created created = names.createOpen(jobs.admit(call), in(parent), name, mode, flags);
-        delegation.afterCall(call, in(parent));
-        return out(created);
+        return out(names.createOpen(jobs.admit(call), in(parent), name, mode, flags));
     }
 
     @Override
@@ -704,7 +704,6 @@ public final class Vfs implements FileSystem {
     @Override
     public void fsync(Call call, InodeId inode, long handle, boolean dataOnly) {
         locks.check(handle);
-        delegation.onOtherWork(call);
         files.fsync(jobs.identify(call), in(inode), handle, dataOnly);
     }
 

@@ -4,7 +4,6 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import org.junit.jupiter.api.Test;
@@ -81,31 +80,6 @@ final class MetadataCacheTest {
         }
         assertTrue(cache.entryCount() <= MetadataCache.ENTRIES_MAX + PAGE);
         assertTrue(list(new InodeId(901), 1).isComplete());
-    }
-
-    @Test
-    void aFilterOfNamesCountsOnlyWhenItHasCaughtUpAndEndsWithTheServer() {
-        var turns = new MetadataCache(10, 10);
-        var inode = new InodeId(5);
-        var old =
-                new CachedDirectory.Listed(
-                        Name.of("old"),
-                        new CachedDirectory.Child(new InodeId(6), FileType.REGULAR, 1));
-        turns.beginNamesSeen(inode).onListed(List.of(old), 1);
-        turns.forget(inode);
-        NameFilter seen = Objects.requireNonNull(turns.namesSeen(inode));
-        CachedDirectory next = turns.directory(inode);
-        next.learnNextPosition(next.ticket(), 3);
-        next.learnNames(next.ticket(), seen);
-        assertNull(next.find(Name.of("new")));
-
-        seen.onListed(List.of(), 2);
-        next.learnNames(next.ticket(), seen);
-        assertTrue(CachedDirectory.isAbsence(Objects.requireNonNull(next.find(Name.of("new")))));
-        assertNull(next.find(old.name()));
-
-        turns.onServerRestarted();
-        assertNull(turns.namesSeen(inode));
     }
 
     @Test

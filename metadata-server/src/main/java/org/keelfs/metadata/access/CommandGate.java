@@ -15,7 +15,9 @@ import org.keelfs.model.SessionPrivileges;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.namespace.CloneCommand;
 import org.keelfs.namespace.CommandOutcome;
+import org.keelfs.namespace.ConstructionRules;
 import org.keelfs.namespace.CreateCommand;
+import org.keelfs.namespace.EndConstructionCommand;
 import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.LinkCommand;
 import org.keelfs.namespace.Modes;
@@ -64,7 +66,7 @@ public final class CommandGate {
         if (changesSnapshot(command)) {
             return Errno.EROFS;
         }
-        if (hasCaller(command) && !speaksFor(privileges, issued.caller())) {
+        if (!command.isHousekeeping() && !speaksFor(privileges, issued.caller())) {
             return Errno.EPERM;
         }
         for (InodeId id : named(command)) {
@@ -81,14 +83,6 @@ public final class CommandGate {
             }
         }
         return null;
-    }
-
-    /**
-     * Pins and write-backs have no caller, because a mount sends them on behalf of all its
-     * applications.
-     */
-    private static boolean hasCaller(NamespaceCommand<?> command) {
-        return !(command instanceof PinCommand || command instanceof WriteBackCommand);
     }
 
     private static boolean speaksFor(SessionPrivileges privileges, Caller caller) {
@@ -112,6 +106,7 @@ public final class CommandGate {
             case PinCommand c -> List.of(c.inode());
             case CloneCommand c -> List.of(c.source(), c.target());
             case SetSharedCommand c -> List.of(c.inode());
+            case EndConstructionCommand _ -> List.of();
         };
     }
 
@@ -131,6 +126,9 @@ public final class CommandGate {
         }
         if (changesSnapshot(issued.command()) || hidesSnapshots(tables, issued.command())) {
             return CommandOutcome.failed(Errno.EROFS);
+        }
+        if (ConstructionRules.barringCommand(tables, issued.command(), origin.session()) != null) {
+            return CommandOutcome.failed(Errno.EBUSY);
         }
         return privileges.isUnprivileged()
                 ? runLimited(
@@ -229,7 +227,8 @@ public final class CommandGate {
                             SetXattrCommand _,
                             RemoveXattrCommand _,
                             PinCommand _,
-                            SetSharedCommand _ ->
+                            SetSharedCommand _,
+                            EndConstructionCommand _ ->
                             true;
                 };
         // EPERM matches fs.protected_hardlinks in proc_sys_fs(5).

@@ -24,9 +24,6 @@ public final class SharedDirectories {
     /** So would a turn that lasts this long. */
     static final long LONG_TURN_NS = 1_000_000_000L;
 
-    /** After a mount has insisted on WRITE, its directory is not shared for this long. */
-    static final long EXCLUSIVE_NS = 1_000_000_000L;
-
     /** Directories that are watched, at about 200 bytes each. */
     private static final int WATCHED_MAX = 10_000;
 
@@ -39,11 +36,9 @@ public final class SharedDirectories {
 
         int shortTurns;
         long beganNs;
-        long exclusiveUntilNs;
 
         Turns(long nowNs) {
             beganNs = nowNs;
-            exclusiveUntilNs = nowNs;
         }
 
         void onCall(SessionId session, long nowNs) {
@@ -80,7 +75,7 @@ public final class SharedDirectories {
         }
         long nowNs = clock.nanoTime();
         turns.onCall(session, nowNs);
-        return turns.shortTurns == TURNS && nowNs - turns.exclusiveUntilNs >= 0;
+        return turns.shortTurns == TURNS;
     }
 
     /** Counts a command that changes an entry of the directory. */
@@ -89,15 +84,5 @@ public final class SharedDirectories {
         Turns turns = watched.computeIfAbsent(directory, _ -> new Turns(nowNs));
         turns.onCall(session, nowNs);
         turns.changer = session;
-    }
-
-    /**
-     * Stops sharing a directory for a while, because a mount insists on its WRITE lease. The mounts
-     * then take turns in time slices, which is faster for applications in a tight loop.
-     */
-    public void onExclusive(InodeId directory) {
-        if (watched.get(directory) instanceof Turns turns) {
-            turns.exclusiveUntilNs = clock.nanoTime() + EXCLUSIVE_NS;
-        }
     }
 }

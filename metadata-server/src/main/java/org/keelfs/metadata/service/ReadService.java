@@ -28,6 +28,7 @@ import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.model.SessionId;
+import org.keelfs.namespace.ConstructionRules;
 import org.keelfs.namespace.EntryName;
 import org.keelfs.namespace.InodeEdit;
 import org.keelfs.namespace.Modes;
@@ -35,6 +36,7 @@ import org.keelfs.namespace.NamespaceReads;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.schema.ConstructionMark;
 import org.keelfs.schema.EntryRow;
 import org.keelfs.schema.InodeRow;
 import org.keelfs.schema.Tables;
@@ -93,13 +95,23 @@ public final class ReadService {
         this.leases = leases;
     }
 
-    /** An inode with everything that a holder of READ may cache. */
-    private record Shown(InodeRow row, List<XattrRow> xattrs, boolean writable) {
+    /**
+     * An inode with everything that a holder of READ may cache.
+     *
+     * @param barring the mark that keeps the session from opening the file, or null. The session is
+     *     then told of no lease, so that it cannot open the file from its cache
+     */
+    private record Shown(
+            InodeRow row,
+            List<XattrRow> xattrs,
+            boolean writable,
+            @Nullable ConstructionMark barring) {
         static Shown of(Tables tables, Session session, InodeRow row) {
             return new Shown(
                     row,
                     SessionPermissions.xattrs(tables, session.privileges(), row),
-                    SessionPermissions.allows(tables, session.privileges(), row, Use.WRITE));
+                    SessionPermissions.allows(tables, session.privileges(), row, Use.WRITE),
+                    ConstructionRules.barringOpen(tables, row, session.id()));
         }
     }
 
@@ -443,7 +455,7 @@ public final class ReadService {
             reply(rpc, shown, acquireReply(session, shown, mode));
         } else if (mode == LeaseMode.DIRECT || choosesDirect(session, id, request)) {
             acquireDirect(rpc, session, request);
-        } else if (mode == LeaseMode.WRITE && staysShared(session, id, request)) {
+        } else if (mode == LeaseMode.WRITE && isRefusedDirectory(session, id, request)) {
             rpc.reply(refusedLease(Errno.EAGAIN));
         } else {
             leases.directFiles().onOtherMode(id);
@@ -456,13 +468,10 @@ public final class ReadService {
         }
     }
 
-    /** Whether a request for WRITE is refused, because its inode is a shared directory. */
-    private boolean staysShared(Session session, InodeId id, AcquireLeaseRequest request) {
-        boolean isShared = leases.sharedDirectories().onUse(session.id(), id);
-        if (isShared && !request.getUnlessShared()) {
-            leases.sharedDirectories().onExclusive(id);
-        }
-        return isShared && request.getUnlessShared();
+    /** Whether WRITE is refused, because other mounts share or build this directory. */
+    private boolean isRefusedDirectory(Session session, InodeId id, AcquireLeaseRequest request) {
+        return (leases.sharedDirectories().onUse(session.id(), id) && request.getUnlessShared())
+                || log.read(tables -> ConstructionRules.isBuiltByOther(tables, id, session.id()));
     }
 
     private boolean choosesDirect(Session session, InodeId id, AcquireLeaseRequest request) {
@@ -570,6 +579,13 @@ public final class ReadService {
         if (shown == null || (asked == LeaseMode.WRITE && !shown.writable())) {
             return refusedLease(shown == null ? Errno.ESTALE : Errno.EACCES);
         }
+        if (shown.barring() instanceof ConstructionMark mark) {
+            if (lease.inode().isInSnapshot()) {
+                return refusedLease(Errno.EIO);
+            }
+            gate.busyDirectories.onRefused(session, mark);
+            return refusedLease(Errno.EBUSY);
+        }
         return AcquireLeaseReply.newBuilder()
                 .setLease(grant(lease, shown))
                 .setInode(AttributesCodec.encode(shown.row().attributes()))
@@ -580,6 +596,9 @@ public final class ReadService {
     }
 
     private LeaseGrant grant(LeaseState lease, Shown shown) {
+        if (shown.barring() != null) {
+            return Wire.encode(LeaseState.none(lease.inode()));
+        }
         return Wire.encode(lease, shown.row().trimBound(), shown.writable()).toBuilder()
                 .setContended(leases.isContended(lease.inode()))
                 .setCertainSince(leases.certainSince(lease.inode()))
@@ -800,7 +819,7 @@ public final class ReadService {
                         && !row.id().isSnapshotDirectory()
                         && allows(tables, session, row.id(), Use.SEARCH);
         var shownDirectory =
-                new Shown(row, List.of(), allows(tables, session, row.id(), Use.WRITE));
+                new Shown(row, List.of(), allows(tables, session, row.id(), Use.WRITE), null);
         var reply =
                 ReadDirectoryReply.newBuilder()
                         .setLease(grant(lease, shownDirectory))

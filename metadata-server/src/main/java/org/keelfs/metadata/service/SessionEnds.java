@@ -225,6 +225,9 @@ public final class SessionEnds implements LeaseDriver.Port {
                 why);
         missedWrites.onEvicted(id, session != null && session.peer() != null);
         anyEvicted = true;
+        if (session != null) {
+            session.activity().onSuspended();
+        }
         long _ = epochs.draw(); // The first epoch of a term is the incarnation of the server.
         long fresh = epochs.draw();
         List<InodeId> maybeOpen =

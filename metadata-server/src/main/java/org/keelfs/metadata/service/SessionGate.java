@@ -18,6 +18,7 @@ import org.keelfs.metadata.access.SessionPermissions.Use;
 import org.keelfs.metadata.audit.AuditLog;
 import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.session.BusyDirectories;
 import org.keelfs.metadata.session.CallBudgets;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
@@ -47,10 +48,14 @@ public final class SessionGate {
     private final CallBudgets budgets;
     private final SessionRowLimits rows;
 
+    /** Receives the calls that a directory under construction has made fail. */
+    final BusyDirectories busyDirectories;
+
     public SessionGate(MetadataLog log, LeaseDriver leases, AuditLog audit, Sessions sessions) {
         this.budgets = sessions.budgets();
         this.rows = new SessionRowLimits(sessions);
         this.log = log;
+        this.busyDirectories = new BusyDirectories(log, sessions);
         this.leases = leases;
         this.audit = audit;
     }

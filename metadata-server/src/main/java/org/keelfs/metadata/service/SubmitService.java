@@ -37,6 +37,7 @@ import org.keelfs.model.SessionPrivileges;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.namespace.Acl;
 import org.keelfs.namespace.CommandQueue;
+import org.keelfs.namespace.ConstructionRules;
 import org.keelfs.namespace.EntryName;
 import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.NamespaceCommand;
@@ -48,6 +49,7 @@ import org.keelfs.rpc.ForwardingRequest;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.schema.ConstructionMark;
 import org.keelfs.schema.InodePool;
 import org.keelfs.schema.InodeRow;
 import org.keelfs.schema.SessionRow;
@@ -606,7 +608,12 @@ public final class SubmitService {
                             && result.getErrno() == 0
                             && result.hasInode()
                             && mayHaveMade(batch.session.privileges(), result);
-            reply.addResults(opens ? withLease(batch, command, result) : result);
+            if (result.getErrno() == Errno.EBUSY.number()) {
+                reportBusy(batch.session, batch.commands.get(i).command());
+            }
+            CommandResult leased = opens ? withLease(batch, command, result) : result;
+            reply.addResults(
+                    opens && command.getCreate().getBuilds() ? withMark(batch, leased) : leased);
             numbered |= command.getCreate().getInode() != 0;
         }
         if (numbered) {
@@ -614,6 +621,22 @@ public final class SubmitService {
             reply.setInodePool(Wire.encode(row == null ? InodePool.EMPTY : row.pool()));
         }
         return reply.build();
+    }
+
+    private void reportBusy(Session session, NamespaceCommand<?> command) {
+        if (log.read(tables -> ConstructionRules.barringCommand(tables, command, session.id()))
+                instanceof ConstructionMark mark) {
+            gate.busyDirectories.onRefused(session, mark);
+        }
+    }
+
+    /** Tells a mount that it may queue changes in its new directory, and has to clear the mark. */
+    private CommandResult withMark(Batch batch, CommandResult result) {
+        var id = new InodeId(result.getInode().getInode());
+        boolean builds =
+                log.read(tables -> tables.inode(id)) instanceof InodeRow row
+                        && ConstructionRules.isBuiltBy(row, batch.session.id());
+        return result.toBuilder().setBuilds(builds).build();
     }
 
     /**

@@ -1,7 +1,9 @@
 package org.keelfs.metadata.session;
 
 import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Set;
 import org.keelfs.metadata.monitor.ClockDifference;
 import org.keelfs.metrics.Latencies;
 import org.keelfs.wire.proto.MetadataProto.MountReport;
@@ -21,6 +23,10 @@ public final class MountActivity {
     /** Number of operation kinds: reads, writes, syncs and namespace operations. */
     private static final int KINDS = 4;
 
+    /** As in metadata.proto. */
+    private static final int BUSY_DIRECTORIES_MAX = 3;
+
+    private final Set<String> busyDirectories = new LinkedHashSet<>();
     private MountReport last = MountReport.getDefaultInstance();
     private final ClockDifference clock = new ClockDifference();
     private MountReport windowStart = MountReport.getDefaultInstance();
@@ -29,6 +35,18 @@ public final class MountActivity {
 
     /** The latencies of the operations that the rates cover. */
     private List<Latencies> times = List.of();
+
+    /** Notes that another mount was refused in a directory that this suspended one is building. */
+    void onBusy(String directory) {
+        if (busyDirectories.size() < BUSY_DIRECTORIES_MAX) {
+            busyDirectories.add(directory);
+        }
+    }
+
+    /** Begins a suspension, in which no directory has been busy yet. */
+    public void onSuspended() {
+        busyDirectories.clear();
+    }
 
     /** Processes a report from the mount. */
     public void onReport(MountReport report, long nowNs, long wallMs) {
@@ -125,6 +143,7 @@ public final class MountActivity {
                 .setConflicts(last.getConflicts())
                 .setRestarts(last.getRestarts())
                 .setStoppedJobs(last.getStoppedJobs())
+                .addAllBusyDirectories(busyDirectories)
                 .addAllOperations(rates)
                 .addAllWaits(last.getWaitsList())
                 .setClockAheadMs(clock.aheadMs())

@@ -21,6 +21,7 @@ import org.keelfs.register.Hint;
 import org.keelfs.register.NonVoting;
 import org.keelfs.schema.ChunkMapEntry;
 import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.ConstructionMark;
 import org.keelfs.schema.EntryRow;
 import org.keelfs.schema.GarbageRow;
 import org.keelfs.schema.InodePool;
@@ -69,6 +70,8 @@ final class RowMessages {
                 .setXattrBytes(row.xattrBytes())
                 .setTarget(ByteString.copyFrom(row.target()))
                 .setLinkable(row.linkable())
+                .setBuilder(row.mark() == null ? 0 : row.mark().builder().value())
+                .setBuiltIn(row.mark() == null ? 0 : row.mark().directory().value())
                 .setTouchedAt(stamps.touchedAt())
                 .setWrittenBefore(stamps.touchedAt() - stamps.writtenAt())
                 .setLockedBefore(stamps.touchedAt() - stamps.lockedAt())
@@ -106,7 +109,11 @@ final class RowMessages {
                 in.getXattrBytes(),
                 in.getTarget().toByteArray(),
                 in.getLinkable(),
-                stamps(in));
+                stamps(in),
+                in.getBuilder() == 0
+                        ? null
+                        : new ConstructionMark(
+                                new SessionId(in.getBuilder()), new InodeId(in.getBuiltIn())));
     }
 
     private static InodeStamps stamps(Rows.Inode in) {

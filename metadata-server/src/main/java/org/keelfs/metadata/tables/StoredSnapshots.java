@@ -15,6 +15,7 @@ import org.keelfs.model.ChunkId;
 import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SectorRun;
+import org.keelfs.model.SessionId;
 import org.keelfs.namespace.Chunks;
 import org.keelfs.schema.ChunkMapEntry;
 import org.keelfs.schema.Counter;
@@ -110,12 +111,26 @@ final class StoredSnapshots implements SnapshotTables {
                         .setCreatedMs(row.createdMs())
                         .setScheduled(row.scheduled())
                         .setCall(ByteString.copyFrom(row.call()))
-                        .addAllHolds(row.holds()));
+                        .addAllHolds(row.holds())
+                        .addAllAbsent(
+                                tables.sessions().stream()
+                                        .filter(
+                                                session ->
+                                                        session.volume() == row.volume()
+                                                                && session.isSuspended())
+                                        .map(session -> session.id().value())
+                                        .toList()));
         if (row.isHidden()) {
             tables.addTo(Counter.HIDDEN_SNAPSHOTS, 1);
         }
         tables.addTo(Counter.SNAPSHOTS, 1);
         onChanged(row.volume(), row.createdMs());
+    }
+
+    @Override
+    public boolean wasAbsent(int volume, int number, SessionId session) {
+        return stored(volume, number) instanceof Rows.Snapshot value
+                && value.getAbsentList().contains(session.value());
     }
 
     private void put(int volume, int number, Rows.Snapshot.Builder value) {

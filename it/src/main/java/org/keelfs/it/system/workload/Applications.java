@@ -36,6 +36,7 @@ public final class Applications {
     private final ErrorCheck errors;
     private final SectorHistory sectors;
     private final List<LockingApplication> locking = new ArrayList<>();
+    private final List<BuildingApplication> building = new ArrayList<>();
     private final List<Locking> lockKinds;
     private final FaultTrigger trigger;
 
@@ -83,7 +84,7 @@ public final class Applications {
         this.killsOneIn = choices.within("kills", 0, 1_000, 0, 0, calm ? 0 : 30);
         this.resetsOneIn = choices.within("resets", 0, 1_000, 0, 0, calm ? 0 : 40);
         this.hurryOneIn = choices.number("hurry", 0, 3, 20);
-        this.errors = new ErrorCheck(journal, faults, killsOneIn > 0);
+        this.errors = new ErrorCheck(journal, cluster, faults, killsOneIn > 0);
         this.sectors = new SectorHistory(journal, random.split(), volume.isMostlyDirect);
         this.lockKinds = choices.subset("locks", Locking.class, List.of(Locking.values()), 100);
         this.trigger = new FaultTrigger(choices.random("trigger"));
@@ -100,7 +101,11 @@ public final class Applications {
         }
         operations.addAll(List.of(Operation.OPEN, Operation.WRITE, Operation.READ));
         if (choices.flag("mostly-applications", mayLose ? 40 : 0)) {
-            operations.addAll(Collections.nCopies(4 * operations.size(), Operation.APPLICATION));
+            int others = operations.size();
+            if (operations.contains(Operation.BUILD)) {
+                operations.addAll(Collections.nCopies(3 * others, Operation.BUILD));
+            }
+            operations.addAll(Collections.nCopies(4 * others, Operation.APPLICATION));
         }
         if (mayLose) {
             // The linearizability checker cannot model lost writes.
@@ -144,12 +149,16 @@ public final class Applications {
                             process,
                             "app" + i));
         }
+        if (operations.contains(Operation.BUILD)) {
+            building.add(new BuildingApplication(journal, trigger, random.split(), process));
+        }
         if (operations.contains(Operation.SECTOR)) {
             sectors.createFile(process);
         }
         if (usesDevice()) {
             sectors.createDevice(mount, process);
         }
+        volume.directories.forEach(process::fsyncDirectory);
         process.fsyncDirectory(InodeId.ROOT);
         process.exit();
     }
@@ -191,7 +200,7 @@ public final class Applications {
      * update, and returns that host. Returns null if that does not happen within the limit.
      */
     public @Nullable MountHost awaitCriticalMoment(long limitNs) {
-        return locking.isEmpty() ? null : trigger.await(limitNs);
+        return locking.isEmpty() && building.isEmpty() ? null : trigger.await(limitNs);
     }
 
     /** Returns false when the program is to end. */
@@ -228,6 +237,7 @@ public final class Applications {
         }
         volume.frozenFiles.forEach(file -> volume.readFrozen(process, file));
         locking.forEach(application -> application.verify(process));
+        building.forEach(application -> application.verify(process));
     }
 
     /** A program that starts again, as a new job, whenever its process has to exit. */
@@ -312,6 +322,7 @@ public final class Applications {
                         any(locking).update(mount, process);
                     }
                 }
+                case BUILD -> any(building).step(mount, process);
                 case READ_FROZEN -> {
                     if (!volume.frozenFiles.isEmpty()) {
                         volume.readFrozen(process, any(volume.frozenFiles));

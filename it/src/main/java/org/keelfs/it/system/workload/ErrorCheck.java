@@ -5,6 +5,7 @@ import static org.keelfs.it.system.host.VirtualTime.S;
 import org.keelfs.base.Errno;
 import org.keelfs.it.system.cluster.FaultInjector;
 import org.keelfs.it.system.cluster.MountHost;
+import org.keelfs.it.system.cluster.SimulatedCluster;
 import org.keelfs.it.system.host.Journal;
 import org.keelfs.it.system.host.VirtualTime;
 import org.keelfs.it.system.kernel.FailedCall;
@@ -19,12 +20,18 @@ final class ErrorCheck {
     private static final long SPACE_NOTICE_NS = 15 * S;
 
     private final Journal journal;
+    private final SimulatedCluster cluster;
     private final FaultInjector faults;
     private final boolean killsProcesses;
     private boolean quotaIsTight;
 
-    ErrorCheck(Journal journal, FaultInjector faults, boolean killsProcesses) {
+    ErrorCheck(
+            Journal journal,
+            SimulatedCluster cluster,
+            FaultInjector faults,
+            boolean killsProcesses) {
         this.journal = journal;
+        this.cluster = cluster;
         this.faults = faults;
         this.killsProcesses = killsProcesses;
     }
@@ -46,7 +53,9 @@ final class ErrorCheck {
             return true;
         } catch (FailedCall e) {
             require(isExcused(mount, process, e, beganNs), mount, e);
-            return e.errno() == Errno.EDQUOT || e.errno() == Errno.ENOSPC;
+            return e.errno() == Errno.EBUSY
+                    || e.errno() == Errno.EDQUOT
+                    || e.errno() == Errno.ENOSPC;
         }
     }
 
@@ -56,6 +65,10 @@ final class ErrorCheck {
         return switch (failure.errno()) {
             case EINTR -> killsProcesses;
             case ENOTCONN -> !process.isConnected();
+            case EBUSY ->
+                    cluster.mounts().stream()
+                            .anyMatch(
+                                    other -> !other.equals(mount) && other.wasAbsentSince(beganNs));
             case EDQUOT -> quotaIsTight;
             case ENOSPC -> faults.wasFullSince(causeBeganNs(process, failure, beganNs));
             case ESTALE, ENOENT -> sawAbsence;

@@ -10,12 +10,17 @@ import org.keelfs.it.system.host.SeededScheduler;
 import org.keelfs.it.system.host.VirtualTime;
 
 /**
- * Lets a fault begin at a chosen step of a {@link LockingApplication}. Most of these steps last
- * only microseconds, so a fault at a random time would hardly ever hit a host in one of them.
+ * Lets a fault begin at a chosen step of a {@link LockingApplication} or a {@link
+ * BuildingApplication}. Most of these steps last only microseconds, so a fault at a random time
+ * would hardly ever hit a host in one of them.
  */
 final class FaultTrigger {
     /** The moments at which the loss of a host endangers an update. */
     enum Moment {
+        /** The host has just taken a lock by name. */
+        LOCKED,
+        /** The host has just made the name that declares its closed files complete. */
+        MARKED,
         /** The host has the lock, and has read the file. */
         READ,
         /** The host has written the new contents, but has neither renamed nor synced the file. */

@@ -14,7 +14,6 @@ import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
 import java.util.SplittableRandom;
-import org.keelfs.base.Errno;
 import org.keelfs.client.api.FileLock;
 import org.keelfs.client.api.OpenFlags;
 import org.keelfs.it.system.cluster.FaultInjector;
@@ -24,7 +23,6 @@ import org.keelfs.it.system.host.IntervalLock.Held;
 import org.keelfs.it.system.host.Journal;
 import org.keelfs.it.system.host.VirtualTime;
 import org.keelfs.it.system.kernel.Descriptor;
-import org.keelfs.it.system.kernel.FailedCall;
 import org.keelfs.it.system.kernel.UserProcess;
 import org.keelfs.it.system.workload.FaultTrigger.Moment;
 import org.keelfs.model.InodeId;
@@ -77,6 +75,7 @@ final class LockingApplication {
     private final int openFlags;
 
     private final InodeId directory;
+    private final LockByName byName;
     private final BitSet acknowledged = new BitSet();
     private final List<Unsynced> unsynced = new ArrayList<>();
 
@@ -104,6 +103,7 @@ final class LockingApplication {
         this.byRename = !isDirect && random.nextBoolean();
         this.openFlags = isDirect ? OpenFlags.DIRECT | OpenFlags.DATA_SYNC : 0;
         this.directory = process.mkdir(InodeId.ROOT, Name.of(name));
+        this.byName = new LockByName(journal, directory, locking == Locking.LOCK_DIRECTORY, false);
         journal.add(name + " uses " + this);
         if (!locking.isByName()) {
             process.create(directory, LOCK, WRITE_ONLY).close();
@@ -162,21 +162,12 @@ final class LockingApplication {
     }
 
     private boolean updateUnderName(MountHost mount, UserProcess process) {
-        boolean isDirectory = locking == Locking.LOCK_DIRECTORY;
-        try {
-            if (isDirectory) {
-                process.mkdir(directory, LOCK);
-            } else {
-                process.create(directory, LOCK, WRITE_ONLY | EXCLUSIVE).close();
-            }
-        } catch (FailedCall e) {
-            if (e.errno() != Errno.EEXIST) {
-                throw e;
-            }
+        if (!byName.tryLock(process)) {
             return false;
         }
+        trigger.onMoment(Moment.LOCKED, mount);
         updateInSomeProcess(mount, process);
-        process.remove(directory, LOCK, isDirectory);
+        byName.unlock(process);
         return true;
     }
 
@@ -186,8 +177,7 @@ final class LockingApplication {
      */
     private void removeStaleLock(UserProcess process) {
         try (Held _ = running.lock(true)) {
-            NameSteps.racing(
-                    () -> process.remove(directory, LOCK, locking == Locking.LOCK_DIRECTORY));
+            NameSteps.racing(() -> byName.unlock(process));
             process.fsyncDirectory(directory);
         }
     }

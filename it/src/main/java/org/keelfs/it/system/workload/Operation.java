@@ -60,6 +60,9 @@ public enum Operation {
     /** An update by a {@link LockingApplication}. */
     APPLICATION,
 
+    /** A step of the {@link BuildingApplication}. */
+    BUILD,
+
     /** A read or a write of a sector of a file, which {@link SectorHistory} checks. */
     SECTOR,
 
