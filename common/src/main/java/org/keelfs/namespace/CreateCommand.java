@@ -166,9 +166,8 @@ public record CreateCommand(
     public CommandOutcome apply(InodeRow directory, NamespaceTables tables, Origin origin) {
         InodeRow row = newInode(directory, tables, origin);
         InodeRow created =
-                InodeEdit.of(row)
-                        .mark(ConstructionRules.ofNew(tables, this, row, directory, origin))
-                        .putUnseen(tables);
+                row.withMark(ConstructionRules.ofNew(tables, this, row, directory, origin));
+        tables.putInode(created);
         tables.addTo(Counter.LIVE_INODES, 1);
         EarlyChunks.adopt(tables, created, origin.session());
         if (unnamed) {

@@ -22,7 +22,7 @@ public record EndConstructionCommand(InodeId directory) implements NamespaceComm
                 && tables.inode(directory) instanceof InodeRow row
                 && row.isDirectory()
                 && ConstructionRules.isBuiltBy(row, origin.session())) {
-            var _ = InodeEdit.of(row).mark(null).putUnseen(tables);
+            tables.putInode(row.withMark(null));
         }
         return CommandOutcome.DONE;
     }

@@ -1,9 +1,7 @@
 package org.keelfs.namespace;
 
-import org.jspecify.annotations.Nullable;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
-import org.keelfs.schema.ConstructionMark;
 import org.keelfs.schema.Counter;
 import org.keelfs.schema.InodeRow;
 import org.keelfs.schema.InodeStamps;
@@ -29,7 +27,7 @@ public final class InodeEdit {
     int xattrBits;
     int xattrBytes;
     boolean linkable;
-    private @Nullable ConstructionMark mark;
+
     private InodeStamps stamps;
 
     private InodeEdit(InodeRow row) {
@@ -42,7 +40,6 @@ public final class InodeEdit {
         xattrBytes = row.xattrBytes();
         linkable = row.linkable();
         stamps = row.stamps();
-        mark = row.mark();
     }
 
     /** Starts from this row. */
@@ -103,12 +100,6 @@ public final class InodeEdit {
     /** Like {@link #stamp}, for a file lock. */
     InodeEdit stampLock(NamespaceTables tables, boolean exclusive) {
         stamps = stamps.locked(tables.counter(Counter.SUSPENDED_AT), exclusive);
-        return this;
-    }
-
-    /** Sets {@link InodeRow#mark}. */
-    InodeEdit mark(@Nullable ConstructionMark newMark) {
-        mark = newMark;
         return this;
     }
 
@@ -176,6 +167,6 @@ public final class InodeEdit {
                 before.target(),
                 linkable,
                 stamps,
-                mark);
+                before.mark());
     }
 }

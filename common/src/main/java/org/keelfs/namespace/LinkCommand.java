@@ -45,9 +45,10 @@ public record LinkCommand(InodeId inode, InodeId parent, Name name)
 
     @Override
     public CommandOutcome apply(Plan plan, NamespaceTables tables, Origin origin) {
-        InodeEdit linked = InodeEdit.of(plan.inode).addLinks(1).attributesChanged(origin.timeNs());
+        InodeRow file = plan.inode.withMark(ConstructionRules.afterLink(plan.inode, plan.parent));
+        InodeEdit linked = InodeEdit.of(file).addLinks(1).attributesChanged(origin.timeNs());
         linked.linkable = false;
-        linked.mark(ConstructionRules.afterLink(plan.inode, plan.parent));
+
         InodeEdit directory = InodeEdit.of(plan.parent).contentChanged(origin.timeNs());
         long position = directory.nextPosition++;
         tables.putEntry(

@@ -308,10 +308,8 @@ public record RenameCommand(
             long timeNs) {
         tables.putEntry(
                 to.id(), new EntryRow(name, inode.id(), inode.attributes().type(), position));
-        InodeEdit edit =
-                InodeEdit.of(inode)
-                        .attributesChanged(timeNs)
-                        .mark(ConstructionRules.afterMove(inode, from, to));
+        InodeRow moved = inode.withMark(ConstructionRules.afterMove(inode, from, to));
+        InodeEdit edit = InodeEdit.of(moved).attributesChanged(timeNs);
         if (inode.isDirectory()) {
             edit.parent = to.id();
         }

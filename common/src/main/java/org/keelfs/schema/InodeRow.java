@@ -107,6 +107,22 @@ public record InodeRow(
                 mark);
     }
 
+    /** This row with another {@link #mark}. */
+    public InodeRow withMark(@Nullable ConstructionMark newMark) {
+        return new InodeRow(
+                attributes,
+                volume,
+                parent,
+                nextPosition,
+                trimBound,
+                xattrBits,
+                xattrBytes,
+                target,
+                linkable,
+                stamps,
+                newMark);
+    }
+
     public boolean hasFlag(int flag) {
         return (attributes.flags() & flag) != 0;
     }

@@ -130,6 +130,7 @@ class CommandSizeTest extends NamespaceFixture {
                         new WriteBackCommand(written, 2 * SIZE, 7, 7, 9, true, 0),
                         new CloneCommand(written, target, 0, 5, 1, 0, 0, true),
                         new SetSharedCommand(cut, true, 1),
+                        new EndConstructionCommand(directory),
                         new PinCommand(written, true),
                         new PinCommand(open, false),
                         unlink(root, "removed"),

@@ -42,9 +42,8 @@ final class CloseOperations {
             UnlinkGrace kept,
             FreeSpace freeSpace,
             WriteBacks writeBacks,
-            ClosedFiles closed,
             boolean waits) {
-        this.closed = closed;
+        this.closed = parts.closed();
         this.writeBacks = writeBacks;
         this.writer = parts.writer();
         this.waits = waits;

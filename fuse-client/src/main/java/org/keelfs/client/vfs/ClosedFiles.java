@@ -9,6 +9,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArraySet;
+import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -16,6 +17,7 @@ import java.util.stream.Gatherers;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.BoundedMap;
+import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
@@ -24,9 +26,12 @@ import org.keelfs.client.api.Call;
 import org.keelfs.client.api.Job;
 import org.keelfs.client.cache.CachedInode;
 import org.keelfs.client.cache.MetadataCache;
+import org.keelfs.client.data.FileData;
 import org.keelfs.client.inode.FileState;
+import org.keelfs.client.inode.FileStates;
 import org.keelfs.client.inode.WriteBacks;
 import org.keelfs.client.namespace.Constructions;
+import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.slf4j.Logger;
@@ -96,7 +101,12 @@ final class ClosedFiles {
         }
     }
 
-    private final VfsParts parts;
+    private final NamespaceWriter writer;
+    private final Deadlines deadlines;
+    private final MetadataCache cache;
+    private final FileData data;
+    private final FileStates states;
+    private final Executor waiters;
     private final WriteBacks writeBacks;
     private final Constructions constructions;
     private final Map<InodeId, Closed> unsaved = new ConcurrentHashMap<>();
@@ -109,10 +119,25 @@ final class ClosedFiles {
 
     private final AtomicBoolean isGathering = new AtomicBoolean();
 
-    ClosedFiles(VfsParts parts, WriteBacks writeBacks) {
-        this.parts = parts;
+    /**
+     * @param waiters runs each task on a thread that may wait
+     */
+    ClosedFiles(
+            NamespaceWriter writer,
+            Deadlines deadlines,
+            MetadataCache cache,
+            FileData data,
+            FileStates states,
+            WriteBacks writeBacks,
+            Executor waiters) {
+        this.writer = writer;
+        this.deadlines = deadlines;
+        this.cache = cache;
+        this.data = data;
+        this.states = states;
+        this.waiters = waiters;
         this.writeBacks = writeBacks;
-        this.constructions = parts.writer().constructions();
+        this.constructions = writer.constructions();
     }
 
     /**
@@ -123,11 +148,11 @@ final class ClosedFiles {
     void onClose(Job job, FileState state, boolean hasFailed) {
         InodeId inode = state.inode;
         boolean isUnnamed =
-                parts.cache().inode(inode) instanceof CachedInode known
+                cache.inode(inode) instanceof CachedInode known
                         && known.attributes().linkCount() == 0;
         if (job.equals(Job.NONE)
                 || isUnnamed
-                || !(parts.data().isDirty(inode) || state.hasPendingModification())) {
+                || !(data.isDirty(inode) || state.hasPendingModification())) {
             return;
         }
         Closed earlier = unsaved.get(inode);
@@ -218,7 +243,7 @@ final class ClosedFiles {
         }
         call.beforeWait(WaitRank.FILE);
         List<Closed> begun = files.stream().filter(Closed::beginAttempt).toList();
-        parts.waiters().execute(() -> store(begun));
+        waiters.execute(() -> store(begun));
         long patientUntilNs = System.nanoTime() + STALLED_MS * 1_000_000;
         for (Closed closed : files) {
             Future<?> attempt =
@@ -230,7 +255,7 @@ final class ClosedFiles {
                                             Optional.empty(),
                                             patientUntilNs - System.nanoTime(),
                                             TimeUnit.NANOSECONDS);
-            parts.leases().deadlines().awaitEnd(attempt, "the write-back of a closed file");
+            deadlines.awaitEnd(attempt, "the write-back of a closed file");
         }
         return files;
     }
@@ -265,9 +290,9 @@ final class ClosedFiles {
         }
         InodeId parent = constructions.directoryOf(inode);
         if (parent == null
-                && parts.states().ifPresent(inode) instanceof FileState state
+                && states.ifPresent(inode) instanceof FileState state
                 && state.ownedOrNull() != null
-                && parts.cache().lastSeen(inode) instanceof MetadataCache.LastSeen seen) {
+                && cache.lastSeen(inode) instanceof MetadataCache.LastSeen seen) {
             parent = seen.parent();
         }
         List<InodeId> ending =
@@ -287,10 +312,7 @@ final class ClosedFiles {
         List<Closed> files = unsavedIn(ending);
         store(files.stream().filter(Closed::beginAttempt).toList());
         files.forEach(
-                closed ->
-                        parts.leases()
-                                .deadlines()
-                                .awaitEnd(closed.attempt(), "the write-back of a closed file"));
+                closed -> deadlines.awaitEnd(closed.attempt(), "the write-back of a closed file"));
         clearMarks(ending);
     }
 
@@ -309,13 +331,13 @@ final class ClosedFiles {
         constructions.forgetFiles(file -> !isOpen(file) && !unsaved.containsKey(file));
         List<Closed> clean =
                 unsaved.values().stream()
-                        .filter(closed -> !parts.data().isDirty(closed.state.inode))
+                        .filter(closed -> !data.isDirty(closed.state.inode))
                         .toList();
         endInBackground(constructions.stopDue(false), clean);
     }
 
     private boolean isOpen(InodeId file) {
-        return parts.states().ifPresent(file) instanceof FileState state && state.handles.isOpen();
+        return states.ifPresent(file) instanceof FileState state && state.handles.isOpen();
     }
 
     /** Leaves the files whose write-back is failing to the retries of the data path. */
@@ -323,19 +345,15 @@ final class ClosedFiles {
         if (ending.isEmpty() && clean.isEmpty()) {
             return;
         }
-        parts.waiters()
-                .execute(
-                        () -> {
-                            store(
-                                    Stream.concat(clean.stream(), unsavedIn(ending).stream())
-                                            .filter(
-                                                    closed ->
-                                                            parts.data().failure(closed.state.inode)
-                                                                    == null)
-                                            .filter(Closed::beginAttempt)
-                                            .toList());
-                            clearMarks(ending);
-                        });
+        waiters.execute(
+                () -> {
+                    store(
+                            Stream.concat(clean.stream(), unsavedIn(ending).stream())
+                                    .filter(closed -> data.failure(closed.state.inode) == null)
+                                    .filter(Closed::beginAttempt)
+                                    .toList());
+                    clearMarks(ending);
+                });
     }
 
     private List<Closed> unsavedIn(List<InodeId> directories) {
@@ -349,7 +367,7 @@ final class ClosedFiles {
     private void clearMarks(List<InodeId> ending) {
         for (InodeId directory : ending) {
             if (unsavedIn(List.of(directory)).isEmpty()) {
-                parts.writer().endConstruction(directory);
+                writer.endConstruction(directory);
             }
         }
     }
@@ -358,12 +376,12 @@ final class ClosedFiles {
 
     private void storeExposedSoon() {
         if (isGathering.compareAndSet(false, true)) {
-            parts.waiters().execute(this::storeExposed);
+            waiters.execute(this::storeExposed);
         }
     }
 
     private void storeExposed() {
-        CompletableFuture.delayedExecutor(GATHER_MS, TimeUnit.MILLISECONDS, parts.waiters())
+        CompletableFuture.delayedExecutor(GATHER_MS, TimeUnit.MILLISECONDS, waiters)
                 .execute(
                         () -> {
                             isGathering.set(false);
@@ -388,8 +406,8 @@ final class ClosedFiles {
             try {
                 if (some.size() > 1) {
                     List<InodeId> inodes = some.stream().map(closed -> closed.state.inode).toList();
-                    parts.writer().awaitTruncations(inodes);
-                    var _ = parts.data().flushTogether(inodes);
+                    writer.awaitTruncations(inodes);
+                    var _ = data.flushTogether(inodes);
                 }
             } catch (FsException e) {
                 LOG.debug("Closed files are stored one by one: {}", e.getMessage());
@@ -404,7 +422,7 @@ final class ClosedFiles {
 
     private CompletableFuture<Optional<FsException>> storeLater(Closed closed) {
         CompletableFuture<Optional<FsException>> attempt = closed.attempt();
-        return attempt.completeAsync(() -> store(closed), parts.waiters());
+        return attempt.completeAsync(() -> store(closed), waiters);
     }
 
     private Optional<FsException> store(Closed closed) {

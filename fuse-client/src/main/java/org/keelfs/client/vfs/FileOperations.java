@@ -78,9 +78,8 @@ final class FileOperations {
             KernelCache kernel,
             WriteBacks writeBacks,
             LockOperations locks,
-            FreeSpace freeSpace,
-            ClosedFiles closed) {
-        this.closed = closed;
+            FreeSpace freeSpace) {
+        this.closed = parts.closed();
         this.writer = parts.writer();
         this.leases = parts.leases();
         this.writers = parts.writers();

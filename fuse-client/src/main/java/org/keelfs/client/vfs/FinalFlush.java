@@ -38,13 +38,8 @@ public final class FinalFlush {
     private final FileWriters writers;
     private final ClosedFiles closed;
 
-    FinalFlush(
-            VfsParts parts,
-            WriteBacks writeBacks,
-            DirectOperations direct,
-            KernelCache kernel,
-            ClosedFiles closed) {
-        this.closed = closed;
+    FinalFlush(VfsParts parts, WriteBacks writeBacks, DirectOperations direct, KernelCache kernel) {
+        this.closed = parts.closed();
         this.direct = direct;
         this.writer = parts.writer();
         this.data = parts.data();

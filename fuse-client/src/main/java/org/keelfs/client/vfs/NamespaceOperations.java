@@ -85,9 +85,8 @@ final class NamespaceOperations {
             DirectoryPrefetcher ahead,
             OpenOperations files,
             DirectoryDelegation delegation,
-            ClosedFiles closed,
             KernelCache kernel) {
-        this.closed = closed;
+        this.closed = parts.closed();
         this.covered = parts.writer().names();
         this.kernel = kernel;
         this.leases = parts.leases();

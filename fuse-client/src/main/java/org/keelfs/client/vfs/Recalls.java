@@ -59,7 +59,6 @@ final class Recalls implements RecallTarget {
             VfsParts parts,
             KernelNames kernelNames,
             WriteBacks writeBacks,
-            ClosedFiles closed,
             OpenFilePins openPins,
             DirectOperations direct) {
         this.direct = direct;
@@ -70,7 +69,7 @@ final class Recalls implements RecallTarget {
         this.states = parts.states();
         this.access = parts.access();
         this.kernelNames = kernelNames;
-        this.closed = closed;
+        this.closed = parts.closed();
         this.writeBacks = writeBacks;
         this.lostFiles = new LostFiles(cache, data);
     }

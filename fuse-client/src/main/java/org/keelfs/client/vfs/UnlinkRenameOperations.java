@@ -81,9 +81,8 @@ final class UnlinkRenameOperations {
             DirectoryDelegation delegation,
             UnlinkGrace kept,
             DirectoryPrefetcher prefetcher,
-            FreeSpace freeSpace,
-            ClosedFiles closed) {
-        this.closed = closed;
+            FreeSpace freeSpace) {
+        this.closed = parts.closed();
         this.leases = parts.leases();
 
         this.writer = parts.writer();

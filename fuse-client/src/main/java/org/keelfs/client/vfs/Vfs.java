@@ -88,7 +88,7 @@ public final class Vfs implements FileSystem {
     private final AttributeOperations attributes;
     private final OpenOperations opens;
     private final CloseOperations closes;
-    private final ClosedFiles closed;
+
     private final FileOperations files;
     private final SpaceOperations space;
     private final CopyOperations copies;
@@ -172,39 +172,25 @@ public final class Vfs implements FileSystem {
                 new DirectoryPrefetcher(
                         leases, cache, data, states, reader, directories, session::execute);
         this.opens = openOperations(parts);
-        this.closed = new ClosedFiles(parts, writeBacks);
+
         this.closes =
                 new CloseOperations(
-                        parts,
-                        handles,
-                        unlinkGrace,
-                        freeSpace,
-                        writeBacks,
-                        closed,
-                        options.syncClose());
+                        parts, handles, unlinkGrace, freeSpace, writeBacks, options.syncClose());
         this.files =
-                new FileOperations(
-                        parts, clock, handles, kernel, writeBacks, locks, freeSpace, closed);
+                new FileOperations(parts, clock, handles, kernel, writeBacks, locks, freeSpace);
         this.space = new SpaceOperations(parts, clock, meta, kernel, files, writeBacks);
         this.copies = new CopyOperations(parts, files, writeBacks, chunkBytes);
         var delegation = new DirectoryDelegation(leases, writer, directories);
         this.names =
                 new NamespaceOperations(
-                        parts, meta, kernelNames, moved, ahead, opens, delegation, closed, kernel);
+                        parts, meta, kernelNames, moved, ahead, opens, delegation, kernel);
         this.removals =
                 new UnlinkRenameOperations(
-                        parts,
-                        names,
-                        writeBacks,
-                        delegation,
-                        unlinkGrace,
-                        ahead,
-                        freeSpace,
-                        closed);
+                        parts, names, writeBacks, delegation, unlinkGrace, ahead, freeSpace);
         this.xattrs = new XattrOperations(parts);
         this.packed = new PackOperations(parts, writeBacks, this::in);
         this.permissions = new InodePermissions(parts, session, this::in, kernelNames, unlinkGrace);
-        this.recalls = new Recalls(parts, kernelNames, writeBacks, closed, openPins, files.direct);
+        this.recalls = new Recalls(parts, kernelNames, writeBacks, openPins, files.direct);
         this.leaseReturns = new LeaseReturns(session, leases, kernel, recalls);
         this.sender =
                 new CommandSender(session, writer, leases, leaseReturns, cache, states::onLost);
@@ -217,8 +203,11 @@ public final class Vfs implements FileSystem {
     }
 
     private VfsParts parts(Pins pins, Executor waiters) {
+        var closed =
+                new ClosedFiles(
+                        writer, leases.deadlines(), cache, data, states, writeBacks, waiters);
         return new VfsParts(
-                leases, writer, cache, data, states, reader, access, pins, quotas, writers,
+                leases, writer, cache, data, states, reader, access, pins, quotas, writers, closed,
                 waiters);
     }
 
@@ -294,7 +283,7 @@ public final class Vfs implements FileSystem {
     public void sendSettled() {
         kernelNames.sweep();
         writers.sweep();
-        closed.tick();
+        resumption.parts().closed().tick();
         reader.shared().sweep();
         files.direct.tick(leaseReturns);
         try {
@@ -318,7 +307,7 @@ public final class Vfs implements FileSystem {
 
     /** Returns an object that saves all changes at unmount. */
     public FinalFlush finalFlush() {
-        return new FinalFlush(resumption.parts(), writeBacks, files.direct, kernel, closed);
+        return new FinalFlush(resumption.parts(), writeBacks, files.direct, kernel);
     }
 
     /** Returns the steps with which this process prepares for a planned restart. */

@@ -27,4 +27,5 @@ record VfsParts(
         Pins pins,
         MountQuotas quotas,
         FileWriters writers,
+        ClosedFiles closed,
         Executor waiters) {}

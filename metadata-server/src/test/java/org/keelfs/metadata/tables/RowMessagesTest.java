@@ -23,8 +23,10 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
+import org.keelfs.model.SessionId;
 import org.keelfs.schema.ChunkMapEntry;
 import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.ConstructionMark;
 import org.keelfs.schema.EntryRow;
 import org.keelfs.schema.GarbageRow;
 import org.keelfs.schema.InodePool;
@@ -175,6 +177,8 @@ class RowMessagesTest {
             case "boolean" -> random.nextBoolean();
             case "byte[]" -> anyBytes();
             case "String" -> random.nextInt(4) == 0 ? "" : "zażółć" + anyLong();
+            case "ConstructionMark" ->
+                    new ConstructionMark(new SessionId(anyLong() | 1), new InodeId(anyLong()));
             case "Name" -> Name.of(anyBytes());
             case "ReplicaSet" ->
                     new ReplicaSet(List.of(new NodeId(1), new NodeId(2 + random.nextInt(1000))));
