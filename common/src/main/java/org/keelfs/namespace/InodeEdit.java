@@ -70,6 +70,28 @@ public final class InodeEdit {
                 attributes.withSize(
                         Math.max(attributes.size(), size),
                         Math.max(0, attributes.allocatedSectors() + allocatedDelta));
+        return unconfirmed();
+    }
+
+    /** Sets the size, and an estimate of the allocated sectors. */
+    InodeEdit resize(long size, long sectors) {
+        attributes = attributes.withSize(size, sectors);
+        return unconfirmed();
+    }
+
+    /** Replaces the count of allocated sectors. Only a count with holes can be confirmed. */
+    InodeEdit count(SectorCount count) {
+        resize(attributes.size(), count.sectors());
+        boolean hasHoles = count.sectors() < SectorCount.ofSize(attributes.size());
+        if (count.isConfirmed() && hasHoles && !attributes.isSharedDevice()) {
+            xattrBits |= InodeRow.SECTORS_CONFIRMED;
+        }
+        return this;
+    }
+
+    /** Turns the count of allocated sectors into an estimate. */
+    InodeEdit unconfirmed() {
+        xattrBits &= ~InodeRow.SECTORS_CONFIRMED;
         return this;
     }
 

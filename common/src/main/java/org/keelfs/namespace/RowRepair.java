@@ -70,10 +70,10 @@ public sealed interface RowRepair {
                 return false;
             }
             InodeEdit edit = InodeEdit.of(row).trimBound(Math.max(row.trimBound(), trimBound));
-            edit.attributes =
-                    row.attributes()
-                            .withLinkCount(links)
-                            .withSize(size, row.attributes().allocatedSectors());
+            edit.attributes = row.attributes().withLinkCount(links);
+            if (size != row.attributes().size()) {
+                edit.resize(size, row.attributes().allocatedSectors());
+            }
             edit.parent = parent;
             var _ = edit.put(tables);
             return true;

@@ -221,7 +221,7 @@ public record SetAttributesCommand(
                     Math.ceilDiv(Math.max(newSize, edit.trimBound), SectorRun.SECTOR_BYTES);
             sectors = Math.min(sectors, sectorsMax);
         }
-        edit.attributes = edit.attributes.withSize(newSize, sectors);
+        edit.resize(newSize, sectors);
     }
 
     /**

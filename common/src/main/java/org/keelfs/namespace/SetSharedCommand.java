@@ -36,12 +36,9 @@ public record SetSharedCommand(InodeId inode, boolean shared, long allocatedSect
     public CommandOutcome apply(InodeRow row, NamespaceTables tables, Origin origin) {
         InodeEdit edit = InodeEdit.of(row).contentChanged(origin.timeNs());
         int others = row.attributes().flags() & ~Attributes.SHARED_DEVICE;
-        // tar(1) would treat a file without blocks as a single hole.
-        long sectors = shared ? Math.max(1, allocatedSectors) : allocatedSectors;
         edit.attributes =
-                edit.attributes
-                        .withFlags(shared ? others | Attributes.SHARED_DEVICE : others)
-                        .withSize(row.attributes().size(), sectors);
+                edit.attributes.withFlags(shared ? others | Attributes.SHARED_DEVICE : others);
+        edit.resize(row.attributes().size(), allocatedSectors);
         return CommandOutcome.ofInode(edit.put(tables));
     }
 

@@ -1,6 +1,7 @@
 package org.keelfs.namespace;
 
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.model.Attributes;
@@ -23,6 +24,8 @@ import org.keelfs.schema.NamespaceTables;
  * @param killSuidgid whether to clear setuid, setgid and capabilities, as a write by an
  *     unprivileged user does
  * @param fallocatedSize bytes; end of a fallocate without KEEP_SIZE, 0 for none
+ * @param count replaces the count of allocated sectors, or null. Every other change that is seen
+ *     leaves the count unconfirmed
  */
 public record WriteBackCommand(
         InodeId inode,
@@ -31,13 +34,26 @@ public record WriteBackCommand(
         long atimeNs,
         long allocatedDelta,
         boolean killSuidgid,
-        long fallocatedSize)
+        long fallocatedSize,
+        @Nullable SectorCount count)
         implements NamespaceCommand<InodeRow> {
+    /** A write-back that knows only by how much the count of sectors has changed. */
+    public WriteBackCommand(
+            InodeId inode,
+            long size,
+            long mtimeNs,
+            long atimeNs,
+            long allocatedDelta,
+            boolean killSuidgid,
+            long fallocatedSize) {
+        this(inode, size, mtimeNs, atimeNs, allocatedDelta, killSuidgid, fallocatedSize, null);
+    }
+
     @Override
     public InodeRow check(NamespaceTables tables, Origin origin) {
         InodeRow row = NamespaceReads.inode(tables, origin.volume(), inode);
         long newSize = Math.max(size, fallocatedSize);
-        boolean writes = newSize != 0 || allocatedDelta != 0 || killSuidgid;
+        boolean writes = newSize != 0 || allocatedDelta != 0 || count != null || killSuidgid;
         if (writes && !row.attributes().isRegular()) {
             throw new FsException(
                     row.isDirectory() ? Errno.EISDIR : Errno.EINVAL, "not a regular file");
@@ -45,13 +61,22 @@ public record WriteBackCommand(
         if (newSize < 0 || newSize > FileSize.MAX_BYTES) {
             throw new FsException(Errno.EFBIG, "the file would be too large");
         }
+        if (count != null && count.sectors() < 0) {
+            throw new FsException(Errno.EINVAL, "a negative count of sectors");
+        }
         return row;
     }
 
     @Override
     public CommandOutcome apply(InodeRow row, NamespaceTables tables, Origin origin) {
         Attributes old = row.attributes();
-        InodeEdit edit = InodeEdit.of(row).grow(Math.max(size, fallocatedSize), allocatedDelta);
+        InodeEdit edit = InodeEdit.of(row);
+        if (!isUnseen()) {
+            edit.grow(Math.max(size, fallocatedSize), allocatedDelta);
+        }
+        if (count != null) {
+            edit.count(count);
+        }
         long changedNs = Math.max(mtimeNs, killSuidgid ? origin.timeNs() : 0);
         edit.attributes =
                 edit.attributes.withTimes(
@@ -78,6 +103,7 @@ public record WriteBackCommand(
         return size == 0
                 && mtimeNs == 0
                 && allocatedDelta == 0
+                && count == null
                 && !killSuidgid
                 && fallocatedSize == 0;
     }

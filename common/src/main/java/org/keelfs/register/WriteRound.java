@@ -36,6 +36,7 @@ public class WriteRound extends AskingRound<WriteOutcome> {
 
     private int allocatedDelta;
     private boolean isDeltaExact;
+    private boolean isOutcomeExact;
 
     /**
      * @param timestamp a fresh one from {@link ChunkSession#nextTimestamp}, used for this value
@@ -157,8 +158,14 @@ public class WriteRound extends AskingRound<WriteOutcome> {
     private void report(RoundEffects<WriteOutcome> out) {
         if (!isFinished()) {
             reported = true;
+            isOutcomeExact = isDeltaExact;
             finish(outcome(), out);
         }
+    }
+
+    /** Whether the write is stored, and the change in allocated sectors in its outcome is exact. */
+    public boolean isOutcomeExact() {
+        return isOutcomeExact;
     }
 
     private WriteOutcome outcome() {

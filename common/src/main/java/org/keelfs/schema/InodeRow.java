@@ -51,6 +51,12 @@ public record InodeRow(
      */
     public static final int EXTRAS_COUNTED = 8;
 
+    /**
+     * Set if the file has at most as many sectors with data as its attributes say. Otherwise that
+     * number is an estimate, which must not be shown ({@link org.keelfs.namespace.SectorCount}).
+     */
+    public static final int SECTORS_CONFIRMED = 16;
+
     /** The target of every inode that is not a symlink. */
     public static final byte[] NO_TARGET = {};
 

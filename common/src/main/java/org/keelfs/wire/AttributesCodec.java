@@ -34,6 +34,14 @@ public final class AttributesCodec {
                 .build();
     }
 
+    /** Encodes stored attributes, and the count of sectors that the receiver is to show instead. */
+    public static Attr encode(Attributes stored, long shownSectors) {
+        Attr attr = encode(stored);
+        return shownSectors == stored.allocatedSectors()
+                ? attr
+                : attr.toBuilder().setShownSectors(shownSectors).build();
+    }
+
     public static Attributes decode(Attr attr) {
         return new Attributes(
                 new InodeId(attr.getInode()),
@@ -44,7 +52,7 @@ public final class AttributesCodec {
                 attr.getLinkCount(),
                 attr.getRdev(),
                 attr.getSize(),
-                attr.getAllocatedSectors(),
+                attr.hasShownSectors() ? attr.getShownSectors() : attr.getAllocatedSectors(),
                 attr.getAtimeNs(),
                 attr.getMtimeNs(),
                 attr.getCtimeNs(),

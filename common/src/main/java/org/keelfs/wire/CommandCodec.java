@@ -19,6 +19,7 @@ import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.PinCommand;
 import org.keelfs.namespace.RemoveXattrCommand;
 import org.keelfs.namespace.RenameCommand;
+import org.keelfs.namespace.SectorCount;
 import org.keelfs.namespace.SetAttributesCommand;
 import org.keelfs.namespace.SetSharedCommand;
 import org.keelfs.namespace.SetXattrCommand;
@@ -177,8 +178,11 @@ public final class CommandCodec {
     }
 
     private static WriteBackCommandValue encode(WriteBackCommand c) {
-        return WriteBackCommandValue.newBuilder()
-                .setInode(c.inode().value())
+        var value = WriteBackCommandValue.newBuilder();
+        if (c.count() instanceof SectorCount count) {
+            value.getCountBuilder().setSectors(count.sectors()).setConfirmed(count.isConfirmed());
+        }
+        return value.setInode(c.inode().value())
                 .setSize(c.size())
                 .setMtimeNs(c.mtimeNs())
                 .setAtimeNs(c.atimeNs())
@@ -288,7 +292,10 @@ public final class CommandCodec {
                 v.getAtimeNs(),
                 v.getAllocatedDelta(),
                 v.getKillSuidgid(),
-                v.getSizeAtLeastFromFallocate());
+                v.getSizeAtLeastFromFallocate(),
+                v.hasCount()
+                        ? new SectorCount(v.getCount().getSectors(), v.getCount().getConfirmed())
+                        : null);
     }
 
     private static SetSharedCommandValue.Builder encode(SetSharedCommand c) {

@@ -11,6 +11,7 @@ import org.keelfs.model.Attributes;
 import org.keelfs.model.Caller;
 import org.keelfs.model.InodeId;
 import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.InodeRow;
 
 /** The flag of a shared block device, and the commands that a device refuses. */
 class SetSharedCommandTest extends NamespaceFixture {
@@ -40,13 +41,12 @@ class SetSharedCommandTest extends NamespaceFixture {
         }
     }
 
-    /** tar(1) takes a file without blocks for one hole. */
+    /** The hosts of a shared device do not report their sectors. */
     @Test
-    void aDeviceHasAtLeastOneSectorWhileItIsShared() {
+    void theCountOfASharedDeviceCannotBeConfirmed() {
         InodeId device = device();
-        assertEquals(1, attributes(device).allocatedSectors());
-        done(new SetSharedCommand(device, false, 0));
-        assertEquals(0, attributes(device).allocatedSectors());
+        done(new WriteBackCommand(device, 0, 0, 0, 0, false, 0, new SectorCount(0, true)));
+        assertFalse(tables.inode(device).hasXattrBit(InodeRow.SECTORS_CONFIRMED));
     }
 
     @Test

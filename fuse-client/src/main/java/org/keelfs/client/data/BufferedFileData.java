@@ -13,7 +13,6 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
-import java.util.function.LongConsumer;
 import java.util.function.Predicate;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
@@ -203,7 +202,7 @@ public final class BufferedFileData implements FileData, AutoCloseable {
     }
 
     @Override
-    public void tellAllocatedDelta(InodeId inode, LongConsumer to) {
+    public void tellAllocatedDelta(InodeId inode, AllocationSink to) {
         FilePages file = files.get(inode);
         if (file != null) {
             file.tellAllocatedDelta(to);
@@ -283,6 +282,11 @@ public final class BufferedFileData implements FileData, AutoCloseable {
     @Override
     public long allocated(InodeId inode, long first, long end) {
         return seeker.allocated(files.pages(inode), first, end, ChunkIo.Use.READ, deadline());
+    }
+
+    @Override
+    public List<Long> chunksFrom(InodeId inode, long first) {
+        return new ChunkMap(parts).find(inode, first, deadline());
     }
 
     @Override

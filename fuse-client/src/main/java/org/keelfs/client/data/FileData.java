@@ -6,7 +6,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.model.InodeId;
@@ -70,12 +69,21 @@ public interface FileData {
      * Passes the change in allocated sectors since the last call to {@code to}, for the metadata
      * server. {@link #unreportedSectors} includes these sectors until {@code to} has returned.
      */
-    void tellAllocatedDelta(InodeId inode, LongConsumer to);
+    void tellAllocatedDelta(InodeId inode, AllocationSink to);
+
+    /** Receives a change in the number of a file's allocated sectors. */
+    @FunctionalInterface
+    interface AllocationSink {
+        /**
+         * The nodes hold {@code delta} more sectors, and possibly {@code doubtful} further ones.
+         */
+        void accept(long delta, long doubtful);
+    }
 
     /**
-     * Returns the number of allocated sectors that the metadata server does not know about yet.
-     * Dirty sectors are included at once, like delayed allocations in ext4, because tar(1) and
-     * cp(1) treat a file without blocks as a hole. An overwritten sector may be counted twice.
+     * Returns an upper bound for the allocated sectors that have not been told yet. Dirty sectors
+     * are included at once, like delayed allocations in ext4, because tar(1) and cp(1) treat a file
+     * without blocks as a hole. An overwritten sector may be counted twice.
      */
     long unreportedSectors(InodeId inode);
 
@@ -131,6 +139,9 @@ public interface FileData {
 
     /** Number of sectors with data in chunks {@code [first, end)}, dirty sectors included. */
     long allocated(InodeId inode, long first, long end);
+
+    /** The next few indexes of stored chunks, from this one on. Empty if there is none. */
+    List<Long> chunksFrom(InodeId inode, long first);
 
     /**
      * Discards the clean sectors and layouts of the chunks {@code [first, end)}, after other chunks

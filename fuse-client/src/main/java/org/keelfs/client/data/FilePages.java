@@ -11,7 +11,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
-import java.util.function.LongConsumer;
+import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Invariant;
 import org.keelfs.client.data.RunSplitter.ChunkRun;
@@ -93,6 +93,9 @@ final class FilePages {
 
     /** The change in allocated sectors that has not been reported yet. */
     long allocatedDelta;
+
+    /** Further sectors that may have been allocated, and are not reported yet. Needs no lock. */
+    final AtomicLong doubtful = new AtomicLong();
 
     private final PagePool pool;
 
@@ -311,7 +314,8 @@ final class FilePages {
                         && !isDirty()
                         && fetches.isEmpty()
                         && schedule.failure == null
-                        && allocatedDelta == 0;
+                        && allocatedDelta == 0
+                        && doubtful.get() == 0;
         if (idle) {
             var cleaned = drop(0, Long.MAX_VALUE, freed);
             Invariant.check(cleaned == 0, "an idle file has nothing dirty");
@@ -321,9 +325,11 @@ final class FilePages {
     }
 
     /** Takes the lock, and holds it during the call to {@code to}. */
-    void tellAllocatedDelta(LongConsumer to) {
+    void tellAllocatedDelta(FileData.AllocationSink to) {
         try (var _ = lock.hold()) {
-            to.accept(allocatedDelta);
+            long told = doubtful.get();
+            to.accept(allocatedDelta, told);
+            doubtful.addAndGet(-told);
             allocatedDelta = 0;
         }
     }
@@ -331,7 +337,8 @@ final class FilePages {
     /** See {@link FileData#unreportedSectors}. Takes the lock. */
     long unreportedSectors() {
         try (var _ = lock.hold()) {
-            long sectors = allocatedDelta;
+            // A reader may see these sectors again after they are told, so none is subtracted.
+            long sectors = Math.max(0, allocatedDelta) + doubtful.get();
             for (PageBlock block : dirtyBlocks.values()) {
                 sectors += Long.bitCount(block.unplaced);
             }

@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
+import java.util.function.IntConsumer;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.data.RunSplitter.ChunkRun;
@@ -179,6 +180,7 @@ final class RangeEraser {
     }
 
     private void trimSome(FilePages file, List<ChunkRun> runs, boolean counted, long deadlineNs) {
+        IntConsumer onDoubt = counted ? file.doubtful::addAndGet : _ -> {};
         List<ChunkRun> left = runs;
         while (!left.isEmpty()) {
             List<ChunkLookup> wants =
@@ -201,7 +203,7 @@ final class RangeEraser {
                 OpenChunk chunk = opened.get(i).chunk();
                 if (chunk != null) {
                     Timestamp timestamp = io.nextTimestamp(chunk);
-                    writes.add(io.write(chunk, left.get(i).run(), timestamp, null));
+                    writes.add(io.write(chunk, left.get(i).run(), timestamp, null, onDoubt));
                     written.add(left.get(i));
                 }
             }

@@ -212,7 +212,7 @@ final class RunSender {
             Timestamp timestamp = io.nextTimestamp(chunk);
             PayloadBuffer stored = encrypt(op, chunk, timestamp);
             Waits.forget(
-                    io.write(chunk, op.where.run(), timestamp, stored)
+                    io.write(chunk, op.where.run(), timestamp, stored, op.file.doubtful::addAndGet)
                             .whenComplete((delta, thrown) -> onWritten(op, delta, thrown)));
         } catch (RuntimeException e) {
             finish(op, 0, Waits.failure(e, "write-back of " + op.file.inode));

@@ -207,12 +207,12 @@ public final class FileState implements AutoCloseable {
      * yet.
      */
     public void ownMade(Attributes attributes) {
-        owned = new OwnedFile(attributes, 0, true);
+        owned = new OwnedFile(attributes, 0, 0, true);
     }
 
     /** The WRITE lease was granted, with these attributes. Any thread. */
-    void onWriteGranted(Attributes attributes, long trimBound) {
-        granted.set(new OwnedFile(attributes, trimBound, false));
+    void onWriteGranted(Attributes attributes, long trimBound, long doubtfulSectors) {
+        granted.set(new OwnedFile(attributes, trimBound, doubtfulSectors, false));
     }
 
     /**
@@ -278,11 +278,11 @@ public final class FileState implements AutoCloseable {
         }
     }
 
-    /** The nodes hold {@code delta} more sectors. Counted only while the mount owns the file. */
-    public void addAllocated(long delta) {
+    /** See {@link OwnedSectors#add}. Counted only while the mount owns the file. */
+    public void addAllocated(long delta, long doubtful) {
         OwnedFile file = owned;
         if (file != null) {
-            file.addAllocated(delta);
+            file.sectors.add(delta, doubtful);
         }
     }
 

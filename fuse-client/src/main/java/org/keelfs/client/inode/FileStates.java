@@ -76,12 +76,12 @@ public final class FileStates {
     }
 
     /** The WRITE lease was granted, with these attributes. Never waits. */
-    void onWriteGranted(Attributes attributes, long trimBound) {
+    void onWriteGranted(Attributes attributes, long trimBound, long doubtfulSectors) {
         states.compute(
                 attributes.inode(),
                 (id, known) -> {
                     FileState state = known == null ? made(id) : known;
-                    state.onWriteGranted(attributes, trimBound);
+                    state.onWriteGranted(attributes, trimBound, doubtfulSectors);
                     return state;
                 });
     }

@@ -394,7 +394,7 @@ public final class InodeReader {
             writer.onWriteGranted(attributes.inode());
         }
         if (write && attributes.isRegular()) {
-            states.onWriteGranted(attributes, grant.getTrimBound());
+            states.onWriteGranted(attributes, grant.getTrimBound(), grant.getDoubtfulSectors());
         }
     }
 

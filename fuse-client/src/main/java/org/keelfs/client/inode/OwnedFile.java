@@ -2,6 +2,7 @@ package org.keelfs.client.inode;
 
 import org.keelfs.model.Attributes;
 import org.keelfs.model.FileSize;
+import org.keelfs.namespace.SectorCount;
 import org.keelfs.wire.proto.RestartProto.OwnedValues;
 
 /**
@@ -11,7 +12,7 @@ import org.keelfs.wire.proto.RestartProto.OwnedValues;
  * the file's lock; other threads read the volatile fields.
  */
 public final class OwnedFile {
-    private static final int SECTOR = 4096;
+
     private static final int SETUID = 04000;
     private static final int SETGID = 02000;
     private static final int GROUP_EXECUTE = 0010;
@@ -24,8 +25,10 @@ public final class OwnedFile {
 
     private volatile long size;
 
-    /** Sectors that the file uses at the nodes. */
-    private volatile long sectors;
+    /**
+     * Sectors that the file uses at the nodes. They join the other changes when those are taken.
+     */
+    public final OwnedSectors sectors;
 
     private long mtimeNs;
 
@@ -40,9 +43,14 @@ public final class OwnedFile {
     /** Changes that are in flight to the server and not yet reflected in its attributes. */
     private volatile PendingAttributes underWay = PendingAttributes.NOTHING;
 
-    OwnedFile(Attributes attributes, long trimBound, boolean isMadeHere) {
+    OwnedFile(Attributes attributes, long trimBound, long doubtfulSectors, boolean isMadeHere) {
         this.size = attributes.size();
-        this.sectors = attributes.allocatedSectors();
+        long estimate = attributes.allocatedSectors() - doubtfulSectors;
+        this.sectors =
+                new OwnedSectors(
+                        estimate,
+                        doubtfulSectors,
+                        doubtfulSectors == 0 && estimate < SectorCount.ofSize(size));
         this.mtimeNs = attributes.mtimeNs();
         this.trimBound = trimBound;
         this.isMadeHere = isMadeHere;
@@ -51,7 +59,12 @@ public final class OwnedFile {
     /** Takes over a file that the previous process of this mount has owned and saved. */
     OwnedFile(OwnedValues values) {
         this.size = values.getSize();
-        this.sectors = values.getSectors();
+        long holes = Math.max(0, SectorCount.ofSize(size) - values.getSectors());
+        this.sectors =
+                new OwnedSectors(
+                        values.getSectors(),
+                        values.hasDoubtfulSectors() ? values.getDoubtfulSectors() : holes,
+                        holes > 0);
         this.mtimeNs = values.getMtimeNs();
         this.trimBound = values.getTrimBound();
         this.isMadeHere = false;
@@ -60,7 +73,8 @@ public final class OwnedFile {
     OwnedValues describe() {
         return OwnedValues.newBuilder()
                 .setSize(size)
-                .setSectors(sectors)
+                .setSectors(sectors.estimate())
+                .setDoubtfulSectors(sectors.doubtful())
                 .setMtimeNs(mtimeNs)
                 .setTrimBound(trimBound)
                 .build();
@@ -99,12 +113,13 @@ public final class OwnedFile {
             size = end;
         }
         mtimeNs = nowNs;
+        sectors.onChanged();
         pendingChanges =
                 new PendingAttributes(
                         grows ? end : pendingChanges.size(),
                         nowNs,
                         0,
-                        pendingChanges.allocatedDelta(),
+                        null,
                         pendingChanges.killSuidGid() || killSuidGid);
     }
 
@@ -116,21 +131,20 @@ public final class OwnedFile {
             trimBound = Math.min(Math.max(trimBound, size), chunkEnd);
         }
         size = newSize;
+        sectors.onChanged();
         mtimeNs = newMtimeNs;
-        pendingChanges =
-                new PendingAttributes(
-                        0, 0, 0, pendingChanges.allocatedDelta(), pendingChanges.killSuidGid());
+        pendingChanges = new PendingAttributes(0, 0, 0, null, pendingChanges.killSuidGid());
     }
 
     /**
      * Records that chunks of another file have replaced some chunks of this one. The server already
-     * knows all the resulting attributes.
+     * knows the resulting size and times.
      *
      * @param bound offset up to which the last chunk may hold bytes beyond the end of the file
      */
     public void onCloned(Attributes now, long bound) {
         size = now.size();
-        sectors = now.allocatedSectors();
+        sectors.onChanged();
         mtimeNs = now.mtimeNs();
         long reach = Math.max(trimBound, bound);
         trimBound = reach > size ? reach : 0;
@@ -144,38 +158,11 @@ public final class OwnedFile {
         mtimeNs = newMtimeNs;
         pendingChanges =
                 new PendingAttributes(
-                        pendingChanges.size(),
-                        0,
-                        0,
-                        pendingChanges.allocatedDelta(),
-                        pendingChanges.killSuidGid());
-    }
-
-    /** The nodes hold {@code delta} more sectors. */
-    public void addAllocated(long delta) {
-        long before = sectors;
-        countPending(delta);
-        sectors = before + delta;
-    }
-
-    /** Limits the sectors to {@code sectorsMax}. The server has counted {@code knownSectors}. */
-    public void limitAllocated(long knownSectors, long sectorsMax) {
-        countPending(-Math.max(0, knownSectors + pendingChanges.allocatedDelta() - sectorsMax));
-        sectors = knownSectors + pendingChanges.allocatedDelta();
-    }
-
-    private void countPending(long delta) {
-        pendingChanges =
-                new PendingAttributes(
-                        pendingChanges.size(),
-                        pendingChanges.mtimeNs(),
-                        0,
-                        pendingChanges.allocatedDelta() + delta,
-                        pendingChanges.killSuidGid());
+                        pendingChanges.size(), 0, 0, null, pendingChanges.killSuidGid());
     }
 
     public boolean hasPendingChanges() {
-        return !pendingChanges.equals(PendingAttributes.NOTHING);
+        return sectors.isPending() || !pendingChanges.equals(PendingAttributes.NOTHING);
     }
 
     /** Returns whether a modification is pending or in flight. May be called from any thread. */
@@ -184,11 +171,10 @@ public final class OwnedFile {
     }
 
     /**
-     * Returns whether fdatasync(2) must send the size or the sector count. Without them the data
-     * would not be found after a crash, because a file without sectors looks like a hole.
+     * Returns whether fdatasync(2) must send the size, without which the data would not be found.
      */
     public boolean hasPendingExtent() {
-        return pendingChanges.size() != 0 || pendingChanges.allocatedDelta() != 0;
+        return pendingChanges.size() != 0;
     }
 
     public boolean hasPendingKill() {
@@ -214,10 +200,13 @@ public final class OwnedFile {
     PendingAttributes take(long sizeMax) {
         PendingAttributes all = pendingChanges;
         PendingAttributes taken = all.withSizeAtMost(sizeMax);
+        if (taken.isChange() || sectors.isPending()) {
+            taken = taken.withCount(sectors.take());
+        }
         underWay = taken;
         pendingChanges =
                 all.size() > sizeMax
-                        ? new PendingAttributes(all.size(), 0, 0, 0, false)
+                        ? new PendingAttributes(all.size(), 0, 0, null, false)
                         : PendingAttributes.NOTHING;
         return taken;
     }
@@ -242,18 +231,21 @@ public final class OwnedFile {
     /** Takes only the change of setuid and setgid, which must be sent before a chmod. */
     public PendingAttributes takeKill() {
         pendingChanges = pendingChanges.withoutKill();
-        underWay = new PendingAttributes(0, 0, 0, 0, true);
+        underWay = new PendingAttributes(0, 0, 0, null, true);
         return underWay;
     }
 
     /** Puts back changes that could not be sent. */
     void putBack(PendingAttributes taken) {
+        if (taken.count() != null) {
+            sectors.putBack();
+        }
         pendingChanges =
                 new PendingAttributes(
                         taken.size() != 0 || pendingChanges.size() != 0 ? size : 0,
                         taken.mtimeNs() != 0 || pendingChanges.mtimeNs() != 0 ? mtimeNs : 0,
                         0,
-                        pendingChanges.allocatedDelta() + taken.allocatedDelta(),
+                        null,
                         pendingChanges.killSuidGid() || taken.killSuidGid());
     }
 
@@ -304,17 +296,17 @@ public final class OwnedFile {
 
     /** Whether the file uses less space than its size. */
     public boolean hasHoles(long unreportedSectors) {
-        return sectors + unreportedSectors < Math.ceilDiv(size, SECTOR);
+        return sectors.estimate() + unreportedSectors < SectorCount.ofSize(size);
     }
 
-    /**
-     * Returns the number of stored and dirty sectors. Dirty sectors are counted only up to the
-     * number of sectors in the file's holes.
-     */
+    /** See {@link OwnedSectors#needsConfirmation}. May be called from any thread. */
+    public boolean needsConfirmation() {
+        return sectors.needsConfirmation(size);
+    }
+
+    /** Returns an upper bound for the stored and dirty sectors. */
     private long sectorsWith(long untold, boolean mayHaveDirtyPages) {
-        long stored = sectors;
-        long holes = Math.max(0, Math.ceilDiv(size, SECTOR) - stored);
-        long all = Math.max(0, stored + Math.min(untold, holes));
+        long all = sectors.atMost(size, untold);
         return all == 0 && size > 0 && mayHaveDirtyPages ? 1 : all;
     }
 }

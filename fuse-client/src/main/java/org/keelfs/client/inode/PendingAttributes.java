@@ -1,17 +1,20 @@
 package org.keelfs.client.inode;
 
+import org.jspecify.annotations.Nullable;
+import org.keelfs.namespace.SectorCount;
+
 /**
  * Pending changes to an inode's attributes, which the metadata server has not yet received.
  *
  * @param size new size in bytes, or 0 if unchanged
  * @param mtimeNs new modification time since 1970, or 0 if unchanged
  * @param atimeNs new access time since 1970, or 0 if unchanged
- * @param allocatedDelta new sectors at the storage nodes that the server has not counted
+ * @param count the sectors that hold data, or null if they are not reported
  * @param killSuidGid whether a write cleared setuid and setgid
  */
 public record PendingAttributes(
-        long size, long mtimeNs, long atimeNs, long allocatedDelta, boolean killSuidGid) {
-    public static final PendingAttributes NOTHING = new PendingAttributes(0, 0, 0, 0, false);
+        long size, long mtimeNs, long atimeNs, @Nullable SectorCount count, boolean killSuidGid) {
+    public static final PendingAttributes NOTHING = new PendingAttributes(0, 0, 0, null, false);
 
     /** Returns whether applications have modified the file rather than only read it. */
     boolean isChange() {
@@ -19,15 +22,18 @@ public record PendingAttributes(
     }
 
     PendingAttributes withAccess(long accessNs) {
-        return new PendingAttributes(size, mtimeNs, accessNs, allocatedDelta, killSuidGid);
+        return new PendingAttributes(size, mtimeNs, accessNs, count, killSuidGid);
     }
 
     PendingAttributes withSizeAtMost(long sizeMax) {
-        return new PendingAttributes(
-                Math.min(size, sizeMax), mtimeNs, atimeNs, allocatedDelta, killSuidGid);
+        return new PendingAttributes(Math.min(size, sizeMax), mtimeNs, atimeNs, count, killSuidGid);
+    }
+
+    PendingAttributes withCount(SectorCount sectors) {
+        return new PendingAttributes(size, mtimeNs, atimeNs, sectors, killSuidGid);
     }
 
     PendingAttributes withoutKill() {
-        return new PendingAttributes(size, mtimeNs, atimeNs, allocatedDelta, false);
+        return new PendingAttributes(size, mtimeNs, atimeNs, count, false);
     }
 }

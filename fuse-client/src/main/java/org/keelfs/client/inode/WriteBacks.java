@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
@@ -26,6 +27,7 @@ import org.keelfs.model.Caller;
 import org.keelfs.model.InodeId;
 import org.keelfs.namespace.CommandOutcome;
 import org.keelfs.namespace.IssuedCommand;
+import org.keelfs.namespace.SectorCount;
 import org.keelfs.namespace.WriteBackCommand;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -47,6 +49,7 @@ public final class WriteBacks {
     private final FileStates states;
     private final InodeAccess access;
     private final Pins pins;
+    private final SectorRecounts recounts;
 
     /**
      * Only every fifth call of {@link #sendSettled} sends access times, so that a file that is read
@@ -64,7 +67,9 @@ public final class WriteBacks {
 
     private final AtomicInteger calls = new AtomicInteger();
 
-    public WriteBacks(NamespaceWriter writer, FileData data, FileStates states, Pins pins) {
+    public WriteBacks(
+            NamespaceWriter writer, FileData data, FileStates states, Pins pins, Executor waiters) {
+        this.recounts = new SectorRecounts(data, pins.access(), waiters);
         this.pins = pins;
         this.access = pins.access();
         this.writer = writer;
@@ -257,9 +262,11 @@ public final class WriteBacks {
     private void queueOrAdd(InodeId inode, List<SentFile> sent) {
         pendingChanges.remove(inode);
         try (FileState state = access.tryLock(inode)) {
-            if (state == null) {
+            if (state == null || !updateCount(state)) {
                 pendingChanges.add(inode);
-            } else if (state.ownedOrNull() != null
+            }
+            if (state != null
+                    && state.ownedOrNull() != null
                     && state.hasPendingChanges()
                     && !state.isSending()) {
                 long sizeMax = data.storedSize(inode);
@@ -277,6 +284,52 @@ public final class WriteBacks {
     }
 
     /**
+     * Brings the count of a locked file's sectors up to date, and confirms it if the file is
+     * sparse, closed and stored. Returns false if that has to be repeated later.
+     */
+    private boolean updateCount(FileState state) {
+        // Test this first, because a write-back that ends in between changes the count.
+        boolean isSettled = !state.handles.isOpenForWriting() && !data.isDirty(state.inode);
+        data.tellAllocatedDelta(state.inode, state::addAllocated);
+        if (!(state.ownedOrNull() instanceof OwnedFile file) || state.handles.isGone()) {
+            return true;
+        }
+        if (!file.needsConfirmation()) {
+            return !(state.isSending() && file.sectors.isPending());
+        }
+        if (!isSettled || state.isSending()) {
+            return false;
+        }
+        if (file.sectors.doubtful() == 0) {
+            file.sectors.confirm();
+        } else {
+            recounts.start(state.inode, file, this::note);
+        }
+        return true;
+    }
+
+    /**
+     * Prepares a write to a locked file. If the server may have a confirmed count of its sectors,
+     * withdraws that and waits, so that the count cannot be too low even if this host dies.
+     */
+    public void beforeWrite(Call call, FileState state) {
+        OwnedSectors sectors = state.owned().sectors;
+        sectors.onChanged();
+        if (!sectors.mayBeConfirmed()) {
+            return;
+        }
+        call.beforeWait(WaitRank.SERVER);
+        state.awaitSent();
+        var _ = state.owned(); // A suspension may have broken the lease during the wait.
+        var estimate =
+                PendingAttributes.NOTHING.withCount(new SectorCount(sectors.estimate(), false));
+        try (NamespaceWriter.PendingChange _ = writer.change(List.of(state.inode))) {
+            var _ = writer.submit(List.of(command(state.inode, estimate))).getFirst().orThrow();
+        }
+        sectors.onWithdrawn();
+    }
+
+    /**
      * Queues the pending changes after all earlier commands, if the mount's lease allows it. The
      * caller has locked the state.
      *
@@ -287,7 +340,13 @@ public final class WriteBacks {
         List<IssuedCommand> commands = List.of(command(state.inode, taken));
         boolean sent = false;
         try {
-            sent = writer.tryLocal(Job.NONE, commands, new AwaitedUse()) != null;
+            // A queued command that is lost counts as a loss of data, which a late confirmation is
+            // not.
+            boolean onlyConfirms =
+                    !taken.isChange()
+                            && taken.count() instanceof SectorCount count
+                            && count.isConfirmed();
+            sent = !onlyConfirms && writer.tryLocal(Job.NONE, commands, new AwaitedUse()) != null;
         } catch (FsException e) {
             LOG.debug("{}: its size is refused here: {}", state.inode, e.getMessage());
         }
@@ -340,9 +399,10 @@ public final class WriteBacks {
                         value.size(),
                         value.mtimeNs(),
                         value.atimeNs(),
-                        value.allocatedDelta(),
+                        0,
                         value.killSuidGid(),
-                        0));
+                        0,
+                        value.count()));
     }
 
     /** Stores the bytes of a file, and waits. Succeeds if the file is closed and gone. */
@@ -384,6 +444,8 @@ public final class WriteBacks {
         if (state.hasPendingSizeAbove(data.storedSize(state.inode))) {
             data.flush(state.inode);
         }
+        state.awaitSent();
+        boolean _ = updateCount(state);
         sendAsItIs(state);
     }
 
@@ -418,7 +480,8 @@ public final class WriteBacks {
         }
         sendBeforeResize(state, size);
         FsException.require(file.equals(state.ownedOrNull()), Errno.EIO, "the lease was lost");
-        IssuedCommand grow = command(state.inode, new PendingAttributes(size, nowNs, 0, 0, false));
+        IssuedCommand grow =
+                command(state.inode, new PendingAttributes(size, nowNs, 0, null, false));
         var answered = new AtomicReference<@Nullable Errno>();
         try (NamespaceWriter.PendingChange _ = writer.change(List.of(state.inode))) {
             Consumer<Errno> early =

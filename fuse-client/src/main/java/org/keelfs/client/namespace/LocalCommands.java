@@ -219,15 +219,18 @@ final class LocalCommands {
     private static CommandOutcome comparable(CommandOutcome outcome, @Nullable Attributes inode) {
         return new CommandOutcome(
                 outcome.errno(),
-                withoutAtime(inode),
-                withoutAtime(outcome.parent()),
-                withoutAtime(outcome.otherParent()),
-                withoutAtime(outcome.moved()),
+                predictable(inode),
+                predictable(outcome.parent()),
+                predictable(outcome.otherParent()),
+                predictable(outcome.moved()),
                 outcome.entryPosition(),
                 outcome.unlinked());
     }
 
-    private static @Nullable Attributes withoutAtime(@Nullable Attributes inode) {
-        return inode == null ? null : inode.withTimes(0, inode.mtimeNs(), inode.ctimeNs());
+    private static @Nullable Attributes predictable(@Nullable Attributes inode) {
+        // The count of sectors depends on the chunks, which only the server knows.
+        return inode == null
+                ? null
+                : inode.withTimes(0, inode.mtimeNs(), inode.ctimeNs()).withSize(inode.size(), 0);
     }
 }

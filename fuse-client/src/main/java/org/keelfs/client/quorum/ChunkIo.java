@@ -15,6 +15,7 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.IntConsumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
@@ -396,11 +397,18 @@ public final class ChunkIo implements AutoCloseable {
      * Stores a run at a majority. Sends the same bytes again until the deadline.
      *
      * @param payload stored sectors, or null to trim; takes over one count, also on failure
+     * @param onDoubt is told, before the result, how many sectors more than the result says may
+     *     have been allocated. A write that fails may have reached a node, which then does not
+     *     count its repetition
      * @return change in allocated sectors; fails with {@link StaleChunkException} when the chunk's
      *     epoch has ended and the lease allows writing the bytes again under a new timestamp
      */
     public CompletableFuture<Integer> write(
-            OpenChunk chunk, SectorRun run, Timestamp timestamp, @Nullable PayloadBuffer payload) {
+            OpenChunk chunk,
+            SectorRun run,
+            Timestamp timestamp,
+            @Nullable PayloadBuffer payload,
+            IntConsumer onDoubt) {
         try {
             if (chunk.grant().mode() != ChunkGrant.Mode.WRITE || !chunk.onWriting(run)) {
                 throw stale(chunk);
@@ -420,6 +428,9 @@ public final class ChunkIo implements AutoCloseable {
                     .whenComplete(
                             (_, _) -> {
                                 chunk.onWritten(run);
+                                if (!round.isOutcomeExact()) {
+                                    onDoubt.accept(run.count());
+                                }
                                 if (payload != null) {
                                     payload.release();
                                 }

@@ -49,8 +49,8 @@ final class AttributeOperations {
     private static final int SECTOR = 4096;
 
     /**
-     * Largest file, in chunks, whose allocated sectors are counted. Each chunk costs a round trip
-     * to the nodes.
+     * Largest file, in chunks, whose allocated sectors a truncation counts. Each chunk costs a
+     * round trip to the nodes.
      */
     private static final int COUNTED_CHUNKS_MAX = 64;
 
@@ -469,14 +469,19 @@ final class AttributeOperations {
         if (size != null) {
             long old = file.size();
             boolean sparse = file.hasHoles(data.unreportedSectors(state.inode));
+
             state.pages.onTruncation(kernel.watchReply());
             file.onResized(size, attributes.mtimeNs(), chunkBytes);
+            if (size > 0) {
+                writeBacks.note(state.inode);
+            }
             if (size < old) {
 
                 if (!truncateBytes(state.inode, old, size, flushesBefore)) {
                     file.mayHold(old);
                 }
-                freeBeyond(call, state.inode, file, attributes.allocatedSectors(), sparse);
+                freeBeyond(call, state.inode, file);
+                countKept(state.inode, file, old, sparse);
             } else if (size == 0) {
                 // An empty file may have had a spare chunk. The server has dropped that chunk.
                 data.replaced(state.inode, 0, 1);
@@ -504,8 +509,7 @@ final class AttributeOperations {
      * Frees the part of the last chunk beyond the new end, because the server drops only whole
      * chunks. If the nodes do not respond, the next extension of the file does this.
      */
-    private void freeBeyond(
-            Call call, InodeId inode, OwnedFile file, long knownSectors, boolean sparse) {
+    private void freeBeyond(Call call, InodeId inode, OwnedFile file) {
         long size = file.size();
         try {
             if (file.trimBound() > size) {
@@ -524,23 +528,24 @@ final class AttributeOperations {
         } catch (FsException e) {
             LOG.info("{}: the space beyond its end is not freed yet: {}", inode, e.getMessage());
         }
-        data.tellAllocatedDelta(inode, file::addAllocated);
-        long sectors = Math.ceilDiv(size, SECTOR);
-        file.limitAllocated(knownSectors, sparse ? keptSectors(inode, size, sectors) : sectors);
-        writeBacks.note(inode);
     }
 
-    /** Sectors that a file with holes still uses at the nodes; at most {@code sectorsMax}. */
-    private long keptSectors(InodeId inode, long size, long sectorsMax) {
-        long chunks = FileSize.chunks(size, chunkBytes);
-        if (chunks > COUNTED_CHUNKS_MAX) {
-            return sectorsMax;
+    /**
+     * Updates the count of sectors after a truncation, and asks the nodes if the file had holes.
+     */
+    private void countKept(InodeId inode, OwnedFile file, long oldSize, boolean sparse) {
+        data.tellAllocatedDelta(inode, file.sectors::add);
+        file.sectors.onTruncated(oldSize, file.size());
+        long chunks = FileSize.chunks(file.size(), chunkBytes);
+        if (!sparse || chunks == 0 || chunks > COUNTED_CHUNKS_MAX) {
+            return;
         }
         try {
-            return data.allocated(inode, 0, chunks) - data.unreportedSectors(inode);
+            data.flush(inode);
+            data.tellAllocatedDelta(inode, file.sectors::add);
+            file.sectors.onCounted(data.allocated(inode, 0, chunks));
         } catch (FsException e) {
             LOG.info("{}: its sectors are not counted: {}", inode, e.getMessage());
-            return sectorsMax;
         }
     }
 

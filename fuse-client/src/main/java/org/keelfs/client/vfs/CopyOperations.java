@@ -190,6 +190,12 @@ final class CopyOperations {
             try (NamespaceWriter.PendingChange _ = writer.change(List.of(inode))) {
                 var _ = writer.submitOwned(call.job(), List.of(set)).getFirst().orThrow();
             }
+            try (FileState state = access.lock(call, inode)) {
+                if (!shared && state.ownedOrNull() instanceof OwnedFile file) {
+                    file.sectors.onCounted(sectors);
+                    writeBacks.sendLocked(state);
+                }
+            }
         }
     }
 
@@ -322,6 +328,7 @@ final class CopyOperations {
     /** Freezes and clones the chunks. Returns 0 if an application has written in the meantime. */
     private long clone(Call call, WholeChunks chunks, Reservation headroom) {
         Range range = chunks.range;
+        int writeBacksBefore = data.writeBacks(range.source);
         long sectors = data.freeze(range.source, chunks.source, chunks.source + chunks.count);
         return lockAndClone(
                 call,
@@ -331,6 +338,7 @@ final class CopyOperations {
                 () ->
                         !data.isDirty(range.source)
                                 && !data.isDirty(range.target)
+                                && data.writeBacks(range.source) == writeBacksBefore
                                 && chunks.equals(plan(range)));
     }
 
@@ -400,8 +408,10 @@ final class CopyOperations {
                 // them before the size grows, or a concurrent read would see zeros.
                 data.replaced(to.inode, chunks.target, endChunk);
             }
+            target.sectors.add(sectors - before, 0);
             target.onCloned(attributes, FileSize.chunkEnd(endChunk - 1, chunkBytes));
         }
+        writeBacks.note(to.inode);
         return chunks.range.length;
     }
 }

@@ -17,15 +17,15 @@ import org.keelfs.client.data.JoinedEpochs;
 import org.keelfs.client.inode.DirectFile;
 import org.keelfs.client.inode.FileState;
 import org.keelfs.client.inode.InodeUse;
-import org.keelfs.client.inode.PendingAttributes;
 import org.keelfs.client.inode.SharedInodes;
-import org.keelfs.client.inode.WriteBacks;
 import org.keelfs.client.lease.LeaseOptions;
 import org.keelfs.client.lease.LeaseReturns;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.lease.LeaseMode;
+import org.keelfs.model.Caller;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SectorRun;
+import org.keelfs.namespace.WriteBackCommand;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -49,7 +49,7 @@ final class DirectOperations {
     private final VfsParts parts;
     private final SharedInodes shared;
     private final LockOperations locks;
-    private final WriteBacks writeBacks;
+
     private final Clock clock;
 
     /** Ends a transfer that has lost its lease before it changed anything. */
@@ -61,11 +61,11 @@ final class DirectOperations {
         }
     }
 
-    DirectOperations(VfsParts parts, LockOperations locks, WriteBacks writeBacks, Clock clock) {
+    DirectOperations(VfsParts parts, LockOperations locks, Clock clock) {
         this.parts = parts;
         this.shared = parts.reader().shared();
         this.locks = locks;
-        this.writeBacks = writeBacks;
+
         this.clock = clock;
     }
 
@@ -229,8 +229,7 @@ final class DirectOperations {
     }
 
     /**
-     * Makes the modification time durable for fsync(2). fdatasync(2) does so once for each lease,
-     * so that a file with data never stays without blocks, which tar(1) would take for a hole.
+     * Makes the modification time durable for fsync(2). fdatasync(2) does so once for each lease.
      */
     void sync(Call call, InodeId inode, boolean dataOnly) {
         if (shared.file(inode) instanceof DirectFile file && !(dataOnly && file.wasReported())) {
@@ -247,12 +246,17 @@ final class DirectOperations {
     private void report(DirectFile file) {
         file.report(
                 sectors -> {
-                    var changes = new PendingAttributes(0, clock.wallNs(), 0, sectors, false);
+                    var changes =
+                            new WriteBackCommand(
+                                    file.id(), 0, clock.wallNs(), 0, sectors, false, 0);
                     try (NamespaceWriter.PendingChange _ =
                             parts.writer().change(List.of(file.id()))) {
                         var _ =
                                 parts.writer()
-                                        .submit(List.of(writeBacks.command(file.id(), changes)));
+                                        .submit(
+                                                List.of(
+                                                        parts.writer()
+                                                                .issue(Caller.ROOT, changes)));
                     }
                 });
     }

@@ -96,7 +96,7 @@ final class FileOperations {
         this.locks = locks;
         this.freeSpace = freeSpace;
         this.xattrs = new XattrOperations(parts);
-        this.direct = new DirectOperations(parts, locks, writeBacks, clock);
+        this.direct = new DirectOperations(parts, locks, clock);
     }
 
     private void notePage(InodeId inode) {
@@ -583,6 +583,7 @@ final class FileOperations {
             throw new FsException(Errno.EFBIG);
         }
 
+        writeBacks.beforeWrite(call, state);
         long end = at + source.remaining();
         if (end > size && file.trimBound() > size) {
             call.beforeWait(WaitRank.SERVER);
@@ -645,7 +646,7 @@ final class FileOperations {
             state.wasSynced = true;
             OwnedFile file = state.ownedOrNull();
             if (file != null) {
-                data.tellAllocatedDelta(inode, file::addAllocated);
+                data.tellAllocatedDelta(inode, file.sectors::add);
             }
             boolean newExtent = file != null && file.hasPendingExtent();
             if (dataOnly ? newExtent : state.hasPendingChanges()) {

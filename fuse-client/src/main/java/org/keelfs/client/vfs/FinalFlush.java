@@ -11,6 +11,7 @@ import org.keelfs.base.Plural;
 import org.keelfs.client.data.FileData;
 import org.keelfs.client.inode.FileState;
 import org.keelfs.client.inode.FileStates;
+import org.keelfs.client.inode.OwnedFile;
 import org.keelfs.client.inode.WriteBacks;
 import org.keelfs.client.lease.KernelCache;
 import org.keelfs.client.namespace.NamespaceWriter;
@@ -139,7 +140,11 @@ public final class FinalFlush {
         List<InodeId> dirty = data.dirtyInodes();
         Set<InodeId> changed = new LinkedHashSet<>(dirty);
         states.all().stream()
-                .filter(FileState::hasPendingModification)
+                .filter(
+                        state ->
+                                state.hasPendingModification()
+                                        || (state.ownedOrNull() instanceof OwnedFile file
+                                                && file.needsConfirmation()))
                 .forEach(state -> changed.add(state.inode));
         for (int from = 0; from < dirty.size(); from += TOGETHER_MAX) {
             var _ =

@@ -31,7 +31,7 @@ record PackOperations(VfsParts parts, WriteBacks writeBacks, UnaryOperator<Inode
                 FileState state = parts.access().lock(call, id)) {
             var _ = state.owned();
             parts.data().replaced(id, index, index + 1);
-            state.addAllocated(sectors);
+            state.addAllocated(sectors, 0);
         }
         writeBacks.note(id);
     }

@@ -19,6 +19,7 @@ import org.keelfs.client.kernel.KernelNames;
 import org.keelfs.client.lease.RecallTarget;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.lease.LeaseMode;
+import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.wire.RegisterCodec;
 import org.keelfs.wire.proto.MetadataProto.ReturnLeaseRequest;
@@ -178,6 +179,11 @@ final class Recalls implements RecallTarget {
         }
         try (FileState locked = access.lock(inode)) {
             OwnedFile file = locked.ownedOrNull();
+            if (file != null && cache.inode(inode) instanceof CachedInode known) {
+                // A READ lease may remain, and a local write-back has cached only the estimate.
+                Attributes last = known.attributes();
+                cache.update(last.withSize(last.size(), file.sectors.atMost(last.size(), 0)));
+            }
             states.disown(locked);
             return file != null && file.trimBound() == 0;
         }
@@ -263,7 +269,7 @@ final class Recalls implements RecallTarget {
             }
             OwnedFile file = state.ownedOrNull();
             if (file != null) {
-                data.tellAllocatedDelta(inode, file::addAllocated);
+                data.tellAllocatedDelta(inode, file.sectors::add);
                 file.onDropped(data.storedSize(inode));
             }
             abandon(inode, refusal.errno(), refusal.getMessage());

@@ -102,6 +102,7 @@ final class SpaceOperations {
                 files.extendIfLarge(call, state, keepSize ? 0 : end, reservation);
                 if (zeroes && offset < oldSize) {
                     data.punch(inode, offset, Math.min(end, oldSize));
+                    data.tellAllocatedDelta(inode, file.sectors::add);
                 }
                 if (!keepSize && end > file.size() && file.trimBound() > file.size()) {
                     files.trimBeyond(inode, file);

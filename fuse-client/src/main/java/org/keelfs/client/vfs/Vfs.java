@@ -148,7 +148,7 @@ public final class Vfs implements FileSystem {
         this.reader = new InodeReader(leases, writer, cache, data, states, meta, kernelNames);
         this.access = new InodeAccess(leases, states, reader);
         var pins = new Pins(leases, writer, cache, data, states, access);
-        this.writeBacks = new WriteBacks(writer, data, states, pins);
+        this.writeBacks = new WriteBacks(writer, data, states, pins, session::execute);
         this.unlinkGrace = new UnlinkGrace(states, pins, kernel);
         this.openPins = new OpenFilePins(writer, states, handles, unlinkGrace);
         var usage = new PendingUsage(writer, data, states, writeBacks, unlinkGrace);

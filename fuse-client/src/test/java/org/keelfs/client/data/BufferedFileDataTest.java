@@ -48,7 +48,7 @@ class BufferedFileDataTest {
     /** What the metadata server would be told now. */
     static long toldSectors(FileData data, InodeId file) {
         var told = new AtomicLong();
-        data.tellAllocatedDelta(file, told::set);
+        data.tellAllocatedDelta(file, (delta, _) -> told.set(delta));
         return told.get();
     }
 
@@ -129,7 +129,7 @@ class BufferedFileDataTest {
         assertEquals(10, data.unreportedSectors(FILE));
         data.flush(FILE);
         assertEquals(10, data.unreportedSectors(FILE));
-        data.tellAllocatedDelta(FILE, _ -> assertEquals(10, data.unreportedSectors(FILE)));
+        data.tellAllocatedDelta(FILE, (_, _) -> assertEquals(10, data.unreportedSectors(FILE)));
         assertEquals(0, data.unreportedSectors(FILE));
 
         write(0, random(3, 50_000), 40_960);
@@ -137,9 +137,10 @@ class BufferedFileDataTest {
         data.truncate(FILE, 50_000, 40_960);
         assertEquals(0, data.unreportedSectors(FILE));
         data.punch(FILE, 0, 8192);
-        assertEquals(-2, data.unreportedSectors(FILE));
+        assertEquals(0, data.unreportedSectors(FILE), "an upper bound");
         write(0, random(4, 4096), 40_960);
-        assertEquals(-1, data.unreportedSectors(FILE));
+        assertEquals(1, data.unreportedSectors(FILE));
+        data.tellAllocatedDelta(FILE, (delta, _) -> assertEquals(-2, delta));
     }
 
     @Test
@@ -602,7 +603,7 @@ class BufferedFileDataTest {
     void aTrimBehindTheEndTakesNoSectorsFromTheCount() {
         write(0, random(1, 4_096), 0);
         data.flush(FILE);
-        data.tellAllocatedDelta(FILE, _ -> {});
+        data.tellAllocatedDelta(FILE, (_, _) -> {});
         data.trim(FILE, 0, 4_096);
         assertEquals(0, data.unreportedSectors(FILE));
     }

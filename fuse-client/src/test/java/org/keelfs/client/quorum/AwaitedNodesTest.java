@@ -36,7 +36,8 @@ class AwaitedNodesTest {
             cluster.nodes.subList(0, 2).forEach(node -> node.mood = mood);
             PayloadBuffer bytes = cluster.replies.allocate(Payload.STORED_SECTOR_BYTES);
             CompletableFuture<Integer> write =
-                    mount.write(chunk, new SectorRun(0, 1), mount.nextTimestamp(chunk), bytes);
+                    mount.write(
+                            chunk, new SectorRun(0, 1), mount.nextTimestamp(chunk), bytes, _ -> {});
             await().until(() -> !mount.awaitedNodes(FILE).isEmpty());
             await().pollInterval(Duration.ofMillis(1))
                     .during(Duration.ofSeconds(1))

@@ -47,7 +47,7 @@ class FramesInFlightTest {
             OpenChunk chunk = Objects.requireNonNull(each.chunk());
             PayloadBuffer bytes = cluster.replies.allocate(sectors * Payload.STORED_SECTOR_BYTES);
             var run = new SectorRun(0, sectors);
-            writes.add(mount.write(chunk, run, mount.nextTimestamp(chunk), bytes));
+            writes.add(mount.write(chunk, run, mount.nextTimestamp(chunk), bytes, _ -> {}));
         }
     }
 

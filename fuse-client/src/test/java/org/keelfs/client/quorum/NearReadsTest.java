@@ -45,7 +45,7 @@ class NearReadsTest {
                             .toList();
             for (SectorRun run : runs) {
                 var bytes = cluster.replies.allocate(Payload.STORED_SECTOR_BYTES);
-                var _ = mount.write(chunk, run, mount.nextTimestamp(chunk), bytes).join();
+                var _ = mount.write(chunk, run, mount.nextTimestamp(chunk), bytes, _ -> {}).join();
             }
             await().until(() -> !chunk.awaitsAnswer());
             IntStream.range(0, 3).forEach(this::countReads);

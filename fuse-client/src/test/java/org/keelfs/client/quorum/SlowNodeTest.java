@@ -39,7 +39,9 @@ class SlowNodeTest {
         chunk = Objects.requireNonNull(mount.open(List.of(want)).join().getFirst().chunk());
         for (int turn = 0; turn < 3; turn++) {
             var bytes = cluster.replies.allocate(Payload.STORED_SECTOR_BYTES);
-            var _ = mount.write(chunk, sector(turn), mount.nextTimestamp(chunk), bytes).join();
+            var _ =
+                    mount.write(chunk, sector(turn), mount.nextTimestamp(chunk), bytes, _ -> {})
+                            .join();
         }
         await().until(() -> !chunk.awaitsAnswer());
         first.refusal =

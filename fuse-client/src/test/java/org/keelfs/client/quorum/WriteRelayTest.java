@@ -205,7 +205,7 @@ final class WriteRelayTest {
             PayloadBuffer payload = runs.allocate(bytes.length);
             payload.bytes().put(bytes);
             Timestamp timestamp = mount.nextTimestamp(chunk);
-            var written = mount.write(chunk, run, timestamp, payload);
+            var written = mount.write(chunk, run, timestamp, payload, _ -> {});
             checks.add(
                     () ->
                             written.join() == run.count()
@@ -279,7 +279,9 @@ final class WriteRelayTest {
         var want = ChunkIo.ChunkLookup.create(new InodeId(7), 0, new byte[] {1});
         OpenChunk chunk =
                 Objects.requireNonNull(mount.open(List.of(want)).join().getFirst().chunk());
-        var written = mount.write(chunk, RUN, mount.nextTimestamp(chunk), runs.allocate(RUN_BYTES));
+        var written =
+                mount.write(
+                        chunk, RUN, mount.nextTimestamp(chunk), runs.allocate(RUN_BYTES), _ -> {});
         assertEquals(
                 Errno.ENOSPC,
                 ((FsException) assertThrows(CompletionException.class, written::join).getCause())

@@ -52,7 +52,7 @@ class YieldTest {
 
     private static Timestamp write(ChunkIo io, OpenChunk chunk) {
         Timestamp timestamp = io.nextTimestamp(chunk);
-        io.write(chunk, RUN, timestamp, null).join();
+        io.write(chunk, RUN, timestamp, null, _ -> {}).join();
         return timestamp;
     }
 
@@ -101,7 +101,7 @@ class YieldTest {
     void aWriteInFlightEndsAsUsual() {
         OpenChunk chunk = open(mount, create(1));
         cluster.nodes.forEach(node -> node.mood = MemoryNode.Mood.SILENT);
-        var written = mount.write(chunk, RUN, mount.nextTimestamp(chunk), null);
+        var written = mount.write(chunk, RUN, mount.nextTimestamp(chunk), null, _ -> {});
 
         mount.yieldEpochs();
         cluster.nodes.forEach(node -> node.mood = MemoryNode.Mood.WELL);

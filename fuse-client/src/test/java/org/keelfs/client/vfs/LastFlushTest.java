@@ -3,10 +3,11 @@ package org.keelfs.client.vfs;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.nio.ByteBuffer;
-import java.util.function.LongConsumer;
+import java.util.Objects;
 import org.junit.jupiter.api.Test;
 import org.keelfs.client.api.Created;
 import org.keelfs.client.api.OpenFlags;
+import org.keelfs.client.data.FileData;
 import org.keelfs.client.namespace.OneMountServer;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
@@ -14,8 +15,7 @@ import org.keelfs.namespace.WriteBackCommand;
 
 class LastFlushTest {
     /**
-     * The bytes went to the nodes just before the unmount. Without its sectors the file would look
-     * like a hole to tar and cp.
+     * The bytes went to the nodes just before the unmount. The server must still get their count.
      */
     @Test
     void theServerKnowsTheSpaceOfAFileWhenAllIsFlushed() {
@@ -25,7 +25,7 @@ class LastFlushTest {
                 OneMount.answering(
                         (method, arguments) -> {
                             if (method.equals("tellAllocatedDelta")) {
-                                ((LongConsumer) arguments[1]).accept(untold[0]);
+                                ((FileData.AllocationSink) arguments[1]).accept(untold[0], 0);
                                 untold[0] = 0;
                             }
                             return method.equals("write") ? true : null;
@@ -42,8 +42,11 @@ class LastFlushTest {
                 server.applied().stream()
                         .map(issued -> issued.command())
                         .filter(WriteBackCommand.class::isInstance)
-                        .mapToLong(command -> ((WriteBackCommand) command).allocatedDelta())
-                        .sum();
+                        .map(command -> ((WriteBackCommand) command).count())
+                        .filter(Objects::nonNull)
+                        .toList()
+                        .getLast()
+                        .sectors();
         assertEquals(3, told);
     }
 }

@@ -67,6 +67,16 @@ final class ReleaseScriptsTest {
     }
 
     @Test
+    void filesThatWereStoredWithTooFewBlocksAreBackedUpWhole() {
+        Path archive =
+                Path.of(
+                        System.getProperty("keelfs.root", "."),
+                        "it/src/test/resources/too-few-blocks/0.3.0.tar.xz");
+        cluster.script("kept-stores", List.of("backups", archive.toAbsolutePath().toString()), RUN)
+                .orThrow();
+    }
+
+    @Test
     void thisBuildIsUpgradedToTheNextProtocolUnderLoad() throws IOException {
         assertTrue(upgradeBy(1).orThrow().contains("The upgrade works"));
     }

@@ -280,7 +280,7 @@ final class SharedFileScenesTest {
         assertEquals(LeaseMode.NONE, mode(run, 0));
         Attributes after = other.stat(inode);
         assertTrue(after.mtimeNs() >= beforeNs + 100 * MS);
-        assertEquals(3, after.allocatedSectors());
+        assertEquals(SECTORS, after.allocatedSectors(), "no host can confirm the count");
     }
 
     @Scene("programs=0")

@@ -8,6 +8,7 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.model.SectorRun;
 import org.keelfs.namespace.DeviceNames;
+import org.keelfs.namespace.SectorCount;
 import org.keelfs.namespace.Xattrs;
 import org.keelfs.schema.EntryRow;
 import org.keelfs.schema.InodeRow;
@@ -51,18 +52,24 @@ final class DeviceLists {
             String name = entry.name().toString();
             InodeRow file = tables.inode(entry.inode());
             if (file != null && file.attributes().isRegular() && DeviceNames.isName(name)) {
-                details.addDevices(device(name, file.attributes(), holders.apply(file.id())));
+                details.addDevices(
+                        device(
+                                name,
+                                file.attributes(),
+                                SectorCount.shown(tables, file),
+                                holders.apply(file.id())));
             }
         }
         return details.setMoreDevices(entries.size() > DEVICES_MAX);
     }
 
-    private static DeviceStatus device(String name, Attributes file, List<Blocker> users) {
+    private static DeviceStatus device(
+            String name, Attributes file, long sectors, List<Blocker> users) {
         return DeviceStatus.newBuilder()
                 .setName(name)
                 .setShared(file.isSharedDevice())
                 .setSizeBytes(file.size())
-                .setUsedBytes(file.allocatedSectors() * SectorRun.SECTOR_BYTES)
+                .setUsedBytes(sectors * SectorRun.SECTOR_BYTES)
                 .addAllUsers(users.stream().limit(USERS_MAX).map(DeviceLists::user).toList())
                 .setMoreUsers(Math.max(0, users.size() - USERS_MAX))
                 .build();

@@ -33,6 +33,7 @@ import org.keelfs.namespace.EntryName;
 import org.keelfs.namespace.InodeEdit;
 import org.keelfs.namespace.Modes;
 import org.keelfs.namespace.NamespaceReads;
+import org.keelfs.namespace.SectorCount;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
@@ -98,17 +99,31 @@ public final class ReadService {
     /**
      * An inode with everything that a holder of READ may cache.
      *
+     * @param sectors the count of allocated sectors to show
      * @param barring the mark that keeps the session from opening the file, or null. The session is
      *     then told of no lease, so that it cannot open the file from its cache
      */
     private record Shown(
             InodeRow row,
+            long sectors,
             List<XattrRow> xattrs,
             boolean writable,
             @Nullable ConstructionMark barring) {
+        /** The attributes, with a count of sectors that is never too low. */
+        Attributes attributes() {
+            return row.attributes().withSize(row.attributes().size(), sectors);
+        }
+
+        /** No mount needs the estimate of a file that cannot change. */
+        Attr encoded() {
+            return AttributesCodec.encode(
+                    row.id().isInSnapshot() ? attributes() : row.attributes(), sectors);
+        }
+
         static Shown of(Tables tables, Session session, InodeRow row) {
             return new Shown(
                     row,
+                    SectorCount.shown(tables, row),
                     SessionPermissions.xattrs(tables, session.privileges(), row),
                     SessionPermissions.allows(tables, session.privileges(), row, Use.WRITE),
                     ConstructionRules.barringOpen(tables, row, session.id()));
@@ -204,16 +219,15 @@ public final class ReadService {
 
     /**
      * The attributes to show. The holders of DIRECT report their writes late, so such a file may
-     * have been modified at this very moment, and must not look as if it had no data.
+     * have been modified at this very moment.
      */
-    private Attr attributes(InodeRow row) {
-        Attributes shown = row.attributes();
-        if (isDirect(row.id())) {
-            long nowNs = clock.wallNs();
-            shown =
-                    shown.withTimes(shown.atimeNs(), nowNs, Math.max(nowNs, shown.ctimeNs()))
-                            .withSize(shown.size(), Math.max(1, shown.allocatedSectors()));
+    private Attr attributes(Shown inode) {
+        if (!isDirect(inode.row().id())) {
+            return inode.encoded();
         }
+        Attributes shown = inode.attributes();
+        long nowNs = clock.wallNs();
+        shown = shown.withTimes(shown.atimeNs(), nowNs, Math.max(nowNs, shown.ctimeNs()));
         return AttributesCodec.encode(shown);
     }
 
@@ -362,7 +376,7 @@ public final class ReadService {
             reply.setLayout(layout);
         }
         return reply.setPosition(entry == null ? 0 : entry.position())
-                .setInode(attributes(found.row()))
+                .setInode(attributes(found))
                 .setLease(grant(lease, found))
                 .setParentLease(
                         parentGrant(
@@ -415,7 +429,7 @@ public final class ReadService {
             return GetInodeReply.newBuilder().setErrno(Errno.ESTALE.number()).build();
         }
         return GetInodeReply.newBuilder()
-                .setInode(attributes(shown.row()))
+                .setInode(attributes(shown))
                 .setLease(grant(lease, shown))
                 .addAllXattrs(Wire.encode(shown.xattrs()))
                 .setXattrsComplete(true)
@@ -565,7 +579,7 @@ public final class ReadService {
                         && shown.writable()
                 ? InheritedLease.newBuilder()
                         .setLease(grant(lease, shown))
-                        .setInode(AttributesCodec.encode(shown.row().attributes()))
+                        .setInode(shown.encoded())
                         .build()
                 : null;
     }
@@ -588,7 +602,7 @@ public final class ReadService {
         }
         return AcquireLeaseReply.newBuilder()
                 .setLease(grant(lease, shown))
-                .setInode(AttributesCodec.encode(shown.row().attributes()))
+                .setInode(shown.encoded())
                 .addAllXattrs(Wire.encode(shown.xattrs()))
                 .setXattrsComplete(true)
                 .setSymlinkTarget(ByteString.copyFrom(shown.row().target()))
@@ -599,9 +613,11 @@ public final class ReadService {
         if (shown.barring() != null) {
             return Wire.encode(LeaseState.none(lease.inode()));
         }
+        long doubtful = shown.sectors() - shown.row().attributes().allocatedSectors();
         return Wire.encode(lease, shown.row().trimBound(), shown.writable()).toBuilder()
                 .setContended(leases.isContended(lease.inode()))
                 .setCertainSince(leases.certainSince(lease.inode()))
+                .setDoubtfulSectors(Math.max(0, doubtful))
                 .build();
     }
 
@@ -819,7 +835,7 @@ public final class ReadService {
                         && !row.id().isSnapshotDirectory()
                         && allows(tables, session, row.id(), Use.SEARCH);
         var shownDirectory =
-                new Shown(row, List.of(), allows(tables, session, row.id(), Use.WRITE), null);
+                new Shown(row, 0, List.of(), allows(tables, session, row.id(), Use.WRITE), null);
         var reply =
                 ReadDirectoryReply.newBuilder()
                         .setLease(grant(lease, shownDirectory))
@@ -863,7 +879,7 @@ public final class ReadService {
                 row == null ? null : leases.tryGrant(session.id(), entry.inode(), LeaseMode.READ);
         if (row != null && lease != null) {
             Shown inode = Shown.of(tables, session, row);
-            shown.setAttributes(AttributesCodec.encode(row.attributes()))
+            shown.setAttributes(inode.encoded())
                     .setLease(grant(lease, inode))
                     .addAllXattrs(Wire.encode(inode.xattrs()))
                     .setXattrsComplete(true)

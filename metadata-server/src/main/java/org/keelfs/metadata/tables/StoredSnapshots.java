@@ -10,15 +10,16 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Invariant;
 import org.keelfs.metadata.tables.PastRows.RowKey;
 import org.keelfs.metadata.tables.PastRows.RowVersion;
-import org.keelfs.model.Attributes;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SectorRun;
 import org.keelfs.model.SessionId;
 import org.keelfs.namespace.Chunks;
+import org.keelfs.namespace.SectorCount;
 import org.keelfs.schema.ChunkMapEntry;
 import org.keelfs.schema.Counter;
+import org.keelfs.schema.InodeRow;
 import org.keelfs.schema.ScheduleRow;
 import org.keelfs.schema.SnapshotRow;
 import org.keelfs.schema.SnapshotTables;
@@ -223,12 +224,12 @@ final class StoredSnapshots implements SnapshotTables {
         if (!(past.get(RowKey.ofInode(file), snapshot) instanceof byte[] value)) {
             return 0;
         }
-        Attributes then = RowMessages.inode(file, value).attributes();
-        return Math.max(
-                0,
-                then.isSharedDevice()
-                        ? then.size()
-                        : then.allocatedSectors() * SectorRun.SECTOR_BYTES);
+        InodeRow then = RowMessages.inode(file, value);
+        long sectors =
+                then.hasXattrBit(InodeRow.SECTORS_CONFIRMED)
+                        ? then.attributes().allocatedSectors()
+                        : SectorCount.ofSize(then.attributes().size());
+        return sectors * SectorRun.SECTOR_BYTES;
     }
 
     @Override

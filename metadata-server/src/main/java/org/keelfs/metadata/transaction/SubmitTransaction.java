@@ -16,18 +16,24 @@ import org.keelfs.metadata.access.QuotaCheck;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.Submitted;
 import org.keelfs.metadata.log.Transaction;
+import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
+import org.keelfs.namespace.CommandOutcome;
 import org.keelfs.namespace.CommandQueue;
 import org.keelfs.namespace.CreateCommand;
 import org.keelfs.namespace.EarlyChunks;
 import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.Origin;
 import org.keelfs.namespace.Replay;
+import org.keelfs.namespace.SectorCount;
 import org.keelfs.schema.InodePool;
+import org.keelfs.schema.InodeRow;
 import org.keelfs.schema.SessionRow;
 import org.keelfs.schema.Tables;
+import org.keelfs.wire.AttributesCodec;
 import org.keelfs.wire.CommandCodec;
+import org.keelfs.wire.proto.MetadataProto.Attr;
 import org.keelfs.wire.proto.MetadataProto.CommandResult;
 
 /**
@@ -201,7 +207,8 @@ public record SubmitTransaction(
         trail.before(issued);
         Origin origin = new Origin(session, row.volume(), issued.caller(), issued.timeNs());
         CommandResult result =
-                CommandCodec.encode(
+                encode(
+                        tables,
                         CommandGate.run(
                                 tables,
                                 row.privileges(),
@@ -211,5 +218,24 @@ public record SubmitTransaction(
         observer.onCommand(tables, row.privileges(), issued, result);
         tables.putReply(session, sequence, result.toByteArray());
         return result;
+    }
+
+    private static CommandResult encode(Tables tables, CommandOutcome outcome) {
+        CommandResult.Builder result = CommandCodec.encode(outcome).toBuilder();
+        if (outcome.inode() instanceof Attributes inode) {
+            result.setInode(shown(tables, inode));
+        }
+        if (outcome.moved() instanceof Attributes moved) {
+            result.setMoved(shown(tables, moved));
+        }
+        return result.build();
+    }
+
+    private static Attr shown(Tables tables, Attributes file) {
+        boolean mayDiffer =
+                file.isRegular() && file.allocatedSectors() != SectorCount.ofSize(file.size());
+        return mayDiffer && tables.inode(file.inode()) instanceof InodeRow row
+                ? AttributesCodec.encode(file, SectorCount.shown(tables, row))
+                : AttributesCodec.encode(file);
     }
 }

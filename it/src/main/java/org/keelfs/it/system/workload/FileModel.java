@@ -2,7 +2,11 @@ package org.keelfs.it.system.workload;
 
 import static org.keelfs.it.system.kernel.KernelModel.PAGE_BYTES;
 
+import java.util.Arrays;
+import java.util.HashSet;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.IntStream;
 import org.keelfs.it.system.host.IntervalLock;
 import org.keelfs.it.system.host.IntervalLock.Held;
 import org.keelfs.it.system.kernel.UserProcess;
@@ -30,6 +34,9 @@ final class FileModel {
 
     /** The arrays are never changed, so that copies of the model can share them. */
     private final TreeMap<Long, byte[]> pages = new TreeMap<>();
+
+    /** Offsets of pages that were changed through a mapping, which the mount may not have seen. */
+    final Set<Long> mapped = new HashSet<>();
 
     boolean exact;
     long size;
@@ -88,6 +95,31 @@ final class FileModel {
                                     count);
                         });
         return bytes;
+    }
+
+    /**
+     * The least number of sectors that the file may show. A mount does not see a store into a
+     * mapped page, so all such pages count as one.
+     */
+    long sectorsMin() {
+        var used =
+                pages.keySet().stream()
+                        .filter(at -> sectorsWithData(read(at, PAGE_BYTES)) > 0)
+                        .toList();
+        return Math.max(
+                Math.min(1, used.size()), used.stream().filter(at -> !mapped.contains(at)).count());
+    }
+
+    /** The number of sectors that are not all zeros. */
+    static long sectorsWithData(byte[] bytes) {
+        var zeros = new byte[PAGE_BYTES];
+        return IntStream.iterate(0, at -> at < bytes.length, at -> at + PAGE_BYTES)
+                .filter(
+                        at -> {
+                            int count = Math.min(PAGE_BYTES, bytes.length - at);
+                            return !Arrays.equals(bytes, at, at + count, zeros, 0, count);
+                        })
+                .count();
     }
 
     /** Writes the first {@code length} bytes, and extends the file if necessary. */

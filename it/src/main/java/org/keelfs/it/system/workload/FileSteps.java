@@ -138,6 +138,7 @@ final class FileSteps {
         if (page.length == PAGE_BYTES) {
             Arrays.fill(page, 7, 900, (byte) random.nextInt(1, 128));
             file.write(offset, page, PAGE_BYTES);
+            file.mapped.add(offset);
         }
     }
 
@@ -218,6 +219,10 @@ final class FileSteps {
     }
 
     void stat() {
+        if (random.nextInt(3) == 0) {
+            statBlocks();
+            return;
+        }
         long part =
                 List.of(FileModel.END - 1, FileModel.END - 1, FileModel.OWNER, FileModel.MODE)
                         .get(random.nextInt(4));
@@ -230,6 +235,13 @@ final class FileSteps {
             } else {
                 checkAttribute("size", found.size(), file.size);
             }
+        }
+    }
+
+    private void statBlocks() {
+        try (Held _ = file.turn(false)) {
+            long shown = process.stat(inode).allocatedSectors();
+            volume.checkBlocks(file.exact, inode, shown, file.sectorsMin());
         }
     }
 

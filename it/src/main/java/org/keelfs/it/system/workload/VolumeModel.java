@@ -178,13 +178,15 @@ final class VolumeModel {
         return slots.stream().anyMatch(slot -> inode.equals(slot.inode));
     }
 
-    /** Reads a range, and checks the result. */
-    void read(Descriptor descriptor, FileModel file, long from, int wanted) {
+    /** Reads a range, and checks and returns the result. */
+    byte[] read(Descriptor descriptor, FileModel file, long from, int wanted) {
         int page = descriptor.isCached() ? KernelModel.PAGE_BYTES : 1;
         long offset = from & -page;
         int length = (wanted + page - 1) & -page;
         try (Held _ = file.turn(offset, offset + length, false)) {
-            compare(descriptor.inode(), file, offset, length, descriptor.read(offset, length));
+            byte[] found = descriptor.read(offset, length);
+            compare(descriptor.inode(), file, offset, length, found);
+            return found;
         }
     }
 
@@ -203,13 +205,29 @@ final class VolumeModel {
                                         .formatted(inode, found.length, offset, right.length));
     }
 
-    /** Reads a whole file, and checks it. */
+    /** Reads a whole file that nobody changes, and checks its contents and its count of blocks. */
     void readAll(UserProcess process, InodeId inode, FileModel file) {
+        long shown = process.stat(inode).allocatedSectors();
+        long used = 0;
         try (Descriptor descriptor = process.open(inode, OpenFlags.READ_ONLY)) {
-            for (int at = 0; at <= Math.min(DATA_BYTES_MAX, file.size); at += CHUNK_BYTES) {
-                read(descriptor, file, at, CHUNK_BYTES);
+            for (int at = 0; at <= DATA_BYTES_MAX; at += CHUNK_BYTES) {
+                byte[] found = read(descriptor, file, at, CHUNK_BYTES);
+                used += FileModel.sectorsWithData(found);
+                if (found.length < CHUNK_BYTES) {
+                    break;
+                }
             }
         }
+        checkBlocks(true, inode, shown, used);
+    }
+
+    /** A file may show too many blocks, but never too few. */
+    void checkBlocks(boolean known, InodeId inode, long shown, long used) {
+        check(
+                known,
+                shown >= used,
+                "count of blocks",
+                () -> inode + " shows " + shown + " sectors, but " + used + " hold data");
     }
 
     /** Runs a step that freezes the volume, while nobody changes the slot or its file. */

@@ -14,6 +14,7 @@ import org.keelfs.namespace.EarlyChunks;
 import org.keelfs.namespace.Evicted;
 import org.keelfs.namespace.InodeEdit;
 import org.keelfs.namespace.Packs;
+import org.keelfs.namespace.SectorCount;
 import org.keelfs.namespace.Suspensions;
 import org.keelfs.register.WholeChunk;
 import org.keelfs.schema.ChunkRow;
@@ -70,7 +71,7 @@ public sealed interface ChunkChange {
             if (file == null) {
                 tables.putPin(inode, new SessionId(writer));
             } else {
-                beforeWrites(tables, file, row);
+                beforeWrites(tables, SectorCount.withdraw(tables, file), row);
             }
             return row;
         }
@@ -106,7 +107,7 @@ public sealed interface ChunkChange {
             ChunkId id = new ChunkId(tables.draw(Counter.CHUNK));
             ChunkRow row = origin.copy(id, inode, index, created, epoch, writer);
             Copies.put(tables, row);
-            beforeWrites(tables, file, row);
+            beforeWrites(tables, SectorCount.withdraw(tables, file), row);
             return row;
         }
     }
@@ -139,7 +140,7 @@ public sealed interface ChunkChange {
                             replicas,
                             writer);
             Chunks.addOver(tables, below, row);
-            beforeWrites(tables, file, row);
+            beforeWrites(tables, SectorCount.withdraw(tables, file), row);
             return row;
         }
     }
@@ -168,7 +169,11 @@ public sealed interface ChunkChange {
             tables.putChunk(fresh);
             InodeRow file = tables.inode(row.inode());
             if (writer != 0 && file != null) {
-                beforeWrites(tables, file, fresh);
+                // The holder of a WRITE lease withdraws the count itself, and may only be reading.
+                beforeWrites(
+                        tables,
+                        fresh.isShared() ? SectorCount.withdraw(tables, file) : file,
+                        fresh);
             }
             return fresh;
         }
@@ -364,7 +369,7 @@ public sealed interface ChunkChange {
             tables.putChunk(found);
             InodeRow file = tables.inode(row.inode());
             if (file != null && !row.isFrozen()) {
-                raiseTrimBound(tables, file, row.index());
+                raiseTrimBound(tables, SectorCount.withdraw(tables, file), row.index());
             }
             return found;
         }
@@ -409,7 +414,7 @@ public sealed interface ChunkChange {
             // replicas.
             tables.deleteGarbage(chunk);
             if (tables.inode(row.inode()) instanceof InodeRow file && !row.isFrozen()) {
-                raiseTrimBound(tables, file, row.index());
+                raiseTrimBound(tables, SectorCount.withdraw(tables, file), row.index());
             }
             return null;
         }

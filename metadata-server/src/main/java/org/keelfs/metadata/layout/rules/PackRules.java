@@ -14,6 +14,7 @@ import org.keelfs.namespace.Chunks;
 import org.keelfs.namespace.InodeEdit;
 import org.keelfs.namespace.Packs;
 import org.keelfs.namespace.Restores;
+import org.keelfs.namespace.SectorCount;
 import org.keelfs.schema.ChunkRow;
 import org.keelfs.schema.Counter;
 import org.keelfs.schema.InodeRow;
@@ -146,8 +147,8 @@ public class PackRules {
             Chunks.release(tables, chunk);
             return;
         }
-        ChunkChange.raiseTrimBound(
-                tables, Objects.requireNonNull(tables.inode(at.inode())), at.index());
+        InodeRow file = Objects.requireNonNull(tables.inode(at.inode()));
+        ChunkChange.raiseTrimBound(tables, SectorCount.withdraw(tables, file), at.index());
     }
 
     /** Throws EBUSY while a restore of the metadata is pending. */
