@@ -99,9 +99,6 @@ public final class NfsCommand {
             System.err.printf(
                     "clients use: mount -t nfs -o noacl THIS-HOST:%s DIR; their first writes may wait a minute (grace period)%n",
                     real);
-            System.err.printf(
-                    "note: unless %s is mounted with -o sync_namespace, a crash of this host can lose new directory entries%n",
-                    mount);
             if (before.exports().stream()
                     .anyMatch(each -> each.mount().equals(mount) && !each.hasStableHandles())) {
                 System.err.println(

@@ -38,7 +38,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps a name from becoming visible before the files that were closed ahead of it (rule 2 of
+ * Keeps a name from becoming visible before the files that were closed ahead of it (rule 8 of
  * docs/design/suspension.md). A closed file with unsaved changes is either <em>protected</em> by
  * the mark of a directory under construction, which then stays until the file is stored, or
  * <em>exposed</em>. The write-back of an exposed file begins at once, and later changes of names

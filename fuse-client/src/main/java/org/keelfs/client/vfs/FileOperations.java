@@ -346,6 +346,7 @@ final class FileOperations {
      * and the file's capabilities.
      */
     private long writeDirect(Call call, FileState state, Write write) {
+        writer.awaitRemovals(call, write.inode); // A write under DIRECT passes no other check.
         long beganNs = System.nanoTime();
         boolean mayHaveCapabilities = true;
         boolean mayFit = true;
