@@ -27,11 +27,10 @@ class Damaged(Exception):
 
 class Counter:
     errors = ["Input/output error"]
-    busy_directories = ["."]
+    has_third_host = False
 
     def __init__(self, name, command, locks_by_name=False):
-        self.name, self.command = name, command
-        self.locks_by_name = self.has_third_host = locks_by_name
+        self.name, self.command, self.locks_by_name = name, command, locks_by_name
 
     def make(self, template):
         shell(f"cd {template}; printf 0 >counter; touch lockfile owner-A owner-B owner-C")
@@ -49,7 +48,6 @@ class Sqlite:
     # and it reports EIO from read(2) as corruption. The integrity check finds real corruption.
     errors = ["disk I/O error", "unable to open database", "readonly database", "malformed"]
     has_third_host = True
-    busy_directories = ["."]
     locks_by_name = False
 
     def __init__(self, synchronous):
@@ -77,7 +75,6 @@ class GitPush:
 
     name = "git-push"
     errors = ["Input/output error"]
-    busy_directories = [".", "objects", "refs/heads"]
     locks_by_name = has_third_host = False
     # Git syncs neither loose objects nor references by default. It does not always print errno.
     command = f"""
@@ -113,11 +110,6 @@ GROUPS = {
         Counter("flock-timeout", f"flock $DIR/lockfile timeout 60 {COUNTER} none rename"),
         Counter("flock-sudo", f"script -qec 'flock $DIR/lockfile {SUDO} {COUNTER} none rename' /dev/null")],
     "name-locks": counters(["excl", "mkdir", "link"], True),
-    # The process that takes the lock ends at once. Holding it would trigger its timeout, so the
-    # first step is the opening of another file.
-    "timeout-mkdir": [Counter("timeout-mkdir", f"""
-        : <>$DIR/lockfile; LD_PRELOAD= timeout 5 mkdir $DIR/lock || exit {REFUSED}
-        {COUNTER} none rename; rmdir $DIR/lock""", True)],
     "sqlite": [Sqlite("EXTRA")],
     "sqlite-defaults": [Sqlite("FULL")],
     "git": [GitPush()],

@@ -2,8 +2,8 @@
 
 Each trial is one application in a directory of its own, held at another step (steps.c). All trials
 run side by side, so one suspension tests them all. A third mount then checks that no acknowledged
-update is lost. Where A could remove another host's journal or lock file, a host C is in the middle of
-its own update when A returns. HostScripts provides the variables D, N and KEELFS, and the directory.
+update is lost. Where A could remove another host's journal, a host C is in the middle of its own update
+when A returns. HostScripts provides the variables D, N and KEELFS, and the directory.
 """
 import argparse
 import fcntl
@@ -16,7 +16,7 @@ import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from applications import GROUPS, REFUSED, Damaged, GitPush, shell
+from applications import GROUPS, REFUSED, Damaged, shell
 
 D, N, KEELFS = (os.environ[name] for name in ("D", "N", "KEELFS"))
 LOCAL = os.getcwd()
@@ -25,8 +25,6 @@ TIMEOUT_S = 120
 QUEUEING_S = 1.2
 # How long C stays inside its update after A's return. A may be waiting for C's lock meanwhile.
 OVERLAP_S = 3
-# After this time without a change a directory is quiet, and the server decides its next changes.
-QUIET_S = 2
 # Linux shares the CPUs between sessions (sched(7)), so a hundred of them would starve the cluster.
 LOW_PRIORITY = "echo 10 2>/dev/null >/proc/self/autogroup || true\n"
 
@@ -177,14 +175,14 @@ class Trial:
     def run_b(self, absent=False):
         return Run(self.application, "B", self.on(f"{D}/mnt2"), {self.start} if absent else (), absent)
 
-    def problems(self, expects_no_error):
+    def problems(self):
         runs = [run for run in (self.a, self.b, self.c, self.retry) if run]
         for run in runs:
             has_failed = run.process.returncode != 0 and not run.is_refused()
             has_eio = any(error in run.output() for error in self.application.errors)
             if not run.absent and (has_failed or has_eio):
                 yield f"the healthy host {run.host} failed: {run}"
-            elif run.absent and expects_no_error and run.process.returncode != 0:
+            elif run.absent and self.application.locks_by_name and run.process.returncode != 0:
                 yield f"{run.host} failed without a conflict: {run}"
             elif has_failed and not has_eio:
                 yield f"{run.host} failed, but not with EIO: {run}"
@@ -235,47 +233,20 @@ def rehearse(application, mount):
 def plan(application, calls, options):
     steps = range(len(calls))
     spans = [(step, step) for step in range(len(calls) + 1)] + [(step, None) for step in steps]
-    if application.locks_by_name or isinstance(application, GitPush):
-        # The lock is still queued when A leaves. The first fsync would wait for it.
-        first_sync = next(step for step in steps if calls[step].startswith("fsync"))
-        spans += [(0, step) for step in range(1, first_sync + 1)]
     return [Trial(application, calls, *span) for span in spans[::options.every]]
 
 
-def make_busy(directories):
-    """Changes the directories until the mount queues their changes, and leaves nothing unsent."""
-    def change(directory):
-        os.mkdir(directory + "/busy")
-        os.rmdir(directory + "/busy")
-
-    # The server decides the first eight changes. A slow round lets directories become quiet again.
-    quick_rounds, end = 0, time.monotonic() + TIMEOUT_S
-    with ThreadPoolExecutor(16) as pool:
-        while quick_rounds < 7:
-            assert time.monotonic() < end, "the directories do not become busy"
-            began = time.monotonic()
-            list(pool.map(change, directories))
-            handle = os.open(directories[0], os.O_RDONLY)
-            os.fsync(handle)
-            os.close(handle)
-            quick_rounds = quick_rounds + 1 if time.monotonic() - began < QUIET_S * 0.75 else 0
-
-
-def start_a(trials, fault, options):
+def start_a(trials, fault):
     """Brings A to its steps, and takes it away. Returns the trials that advanced without a server."""
-    os.mkdir(f"{fault.mount}/{N}/in-flight")
     for trial in trials:
         copy_template(trial.application, trial.on(fault.mount))
     sync(fault.mount)
-    if options.quiet:
-        time.sleep(QUIET_S + 0.5)
     for trial in trials:
         trial.a = Run(trial.application, "A", trial.on(fault.mount), {trial.start, trial.stop}, absent=True)
     wait_until("A at its steps", lambda: all(trial.a.has_reached(trial.start) for trial in trials))
     running = [trial for trial in trials if trial.start != trial.stop]
-    make_busy([f"{fault.mount}/{N}/in-flight"] + [
-        f"{trial.on(fault.mount)}/{directory}" for trial in running if not options.quiet
-        for directory in trial.application.busy_directories])
+    # This empties the queue, and gives block_queue a directory under construction.
+    os.mkdir(f"{fault.mount}/{N}/in-flight")
     fault.block_queue()
     for trial in running:
         trial.a.release(trial.start)
@@ -294,8 +265,6 @@ def run_other_hosts(trials, options):
     else:
         await_ends([trial.b for trial in trials])
     overlapping = [trial for trial in trials if trial.application.has_third_host]
-    if options.quiet or options.without_c:
-        return
     for trial in overlapping:
         trial.c = Run(trial.application, "C", trial.on(f"{D}/mnt3"), {trial.last_write})
     wait_until("C at its steps", lambda: all(trial.c.has_reached(trial.last_write) for trial in overlapping))
@@ -317,13 +286,10 @@ def finish(trials, fault, options):
     await_ends(Run.started)
 
 
-def retry_b(trials, options):
+def retry_b(trials):
     """Where A's lock by name has kept B out, B tries again."""
     for trial in trials:
         if trial.application.locks_by_name and trial.b.is_refused():
-            if not options.quiet:
-                # A stopped job cannot remove its lock, so an administrator does.
-                shell(f"rm -rf {trial.on(D + '/mnt2')}/lock")
             trial.retry = trial.run_b()
     await_ends(Run.started)
 
@@ -332,9 +298,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("fault", choices=FAULTS)
     parser.add_argument("groups", nargs="+", choices=GROUPS)
-    parser.add_argument("--quiet", action="store_true", help="the directories are quiet, so nothing may conflict")
     parser.add_argument("--pause-b", action="store_true", help="B is paused too, at the same step as A")
-    parser.add_argument("--without-c", action="store_true", help="no update of C can hide a stale write of A")
     parser.add_argument("--every", type=int, default=1, help="run only every n-th trial")
     options = parser.parse_intermixed_args()
     fault = FAULTS[options.fault]()
@@ -342,27 +306,24 @@ def main():
     trials = [trial for group in options.groups for application in GROUPS[group]
               for trial in plan(application, rehearse(application, fault.mount), options)]
 
-    advanced = start_a(trials, fault, options)
+    advanced = start_a(trials, fault)
     run_other_hosts(trials, options)
     finish(trials, fault, options)
     sync_code = sync(fault.mount)
     if options.pause_b:
         sync(f"{D}/mnt2")
-    retry_b(trials, options)
+    retry_b(trials)
 
+    # The server decides who gets a lock by name, so nothing that is done under it can conflict.
+    may_conflict = not all(trial.application.locks_by_name for trial in trials)
     with ThreadPoolExecutor(4) as pool:
-        found = pool.map(lambda trial: [f"{trial}: {text}" for text in trial.problems(options.quiet)], trials)
+        found = pool.map(lambda trial: [f"{trial}: {text}" for text in trial.problems()], trials)
         problems = [problem for some in found for problem in some]
-    if sync_code not in ((0,) if options.quiet else (0, 3)):
+    if sync_code not in ((0, 3) if may_conflict else (0,)):
         problems.append(f"keelfs sync exits with {sync_code}")
-    queued_locks = [trial for trial in advanced
-                    if trial.application.locks_by_name and trial.start == 0 and not trial.b.is_refused()]
-    if options.quiet:
-        problems += [f"{trial}: both hosts got the lock in a quiet directory" for trial in queued_locks]
-    elif not queued_locks and any(trial.application.locks_by_name for trial in trials):
-        problems.append("no lock by name was still queued, so the test has missed its case")
-    summary = (f"{len(problems)} problems in {len(trials)} trials; {len(advanced)} advanced"
-               f" without a server, {len(queued_locks)} with a queued lock;"
+    problems += [f"{trial}: both hosts got the lock" for trial in advanced
+                 if trial.application.locks_by_name and trial.start == 0 and not trial.b.is_refused()]
+    summary = (f"{len(problems)} problems in {len(trials)} trials; {len(advanced)} advanced without a server;"
                f" A acknowledged {sum(trial.a.is_acknowledged() for trial in trials)},"
                f" B {sum(trial.b.is_acknowledged() for trial in trials)}")
     with open("report", "w") as report:

@@ -2,6 +2,7 @@
 # Functions for the scripts of HostScripts that need jobs. A job is a POSIX session, the unit that a
 # mount stops after a conflict. The script's own session must have no unsent changes when A leaves.
 export A B C KEELFS
+export -f await unsent
 
 # as_user UID: prints the first words of a command of that user, who can use this checkout and cluster.
 as_user() { echo "setpriv --reuid=$1 --regid=$1 --clear-groups --inh-caps=+dac_override --ambient-caps=+dac_override"; }
@@ -32,13 +33,11 @@ gets_eio() {
     says 'Input/output error'
 }
 
-# block_queue DIR...: A's next changes in these directories stay in its queue, until `leave`.
-# The directories become busy, because the server decides the changes of a quiet one. A mount has one
-# batch in flight, so the paused server keeps all commands behind the first one in the queue.
+# block_queue: the commands that A queues next stay in its queue, until `leave`. A mount has one batch
+# in flight, so the paused server keeps all commands behind the first one in the queue. Names are queued
+# only in a directory under construction, so make that directory just before.
 block_queue() {
-    mkdir -p "$A/in-flight"
-    perl -e 'for (1 .. 10) { for $d (@ARGV) { mkdir "$d/busy" and rmdir "$d/busy" or die $! } }' "$A/in-flight" "$@"
-    sync "$A/in-flight"
+    mkdir "$A/in-flight"
     signal STOP metadata1
     setsid -w mktemp -p "$A/in-flight" >/dev/null
     sleep 0.3

@@ -53,17 +53,31 @@ as user 'echo more >$A/more && sync $A/more'; nothing_is_lost
 """);
     }
 
-    /** Both commands call link(2), which changes the inodes of A's files but not their contents. */
+    /** link(2) changes the inodes of A's files, but not their contents. */
     @Test
     void hardLinksToUnsentFilesCostNothing() {
         hosts.runWithJobs(
 """
-forget_losses; job user; mkdir source; git init -q $A/repo; git -C $A/repo commit -q --allow-empty -m one
-for i in $(seq 20); do head -c 20000 /dev/urandom >source/$i; done; sync $(find $A)
-as user 'cp -r source $A/photos && git -C $A/repo hash-object -w $PWD/source/* && sync $A' >objects
-leave; cp -al $B/photos $B/links; git clone -q $B/repo $B/clone; come_back
+forget_losses; job user; mkdir source $A/photos; sync $A/photos
+for i in $(seq 10); do head -c 15000 /dev/urandom | base64 -w0 >source/$i; done
+as user 'for i in $(seq 10); do unsent ">$A/photos/$i" $(<source/$i); done'
+leave; cp -al $B/photos $B/links; is $(cat $B/links/* | wc -c) 0; come_back
 for copy in photos links; do diff -r source $B/$copy; done
-for copy in repo clone; do git -C $B/$copy fsck --strict; xargs -n1 git -C $B/$copy cat-file -e <objects; done >/dev/null
+as user 'echo more >$A/more && sync $A/more'; nothing_is_lost
+""");
+    }
+
+    @Test
+    void refusedCallsInADirectoryUnderConstructionCostNothing() {
+        hosts.runWithJobs(
+"""
+forget_losses; job user; mkdir source
+for i in $(seq 20); do head -c 20000 /dev/urandom >source/$i; done
+as user 'cp -r source $A/photos && sync $A'; leave
+for call in "cp -al $B/photos $B/links" "cat $B/photos/1" "mv $B/photos/2 $B" "mkdir $B/photos/new"; do
+  exits 1 $call; says 'Device or resource busy'
+done
+come_back; diff -r source $B/photos
 as user 'echo more >$A/more && sync $A/more'; nothing_is_lost
 """);
     }
@@ -74,7 +88,7 @@ as user 'echo more >$A/more && sync $A/more'; nothing_is_lost
         hosts.runWithJobs(
 """
 forget_losses; job reader other; echo base >$A/lock; sync $A/lock
-as reader 'exec 7<$A/lock; flock -s 7 && echo unsent >$A/result && sync $A'
+as reader 'exec 7<$A/lock; flock -s 7 && unsent ">$A/result" "unsent "'
 leave; du -s $B; %s
 as other 'exec 7<$B/lock; flock -s 7'; come_back
 as reader 'echo more >>$A/result && sync $A/result'; is "$(xargs <$B/result)" 'unsent more'
@@ -105,8 +119,8 @@ is "$(sqlite3 $C/db 'PRAGMA integrity_check' 'SELECT host FROM t' | xargs)" 'ok 
 forget_losses; job writer waiter; echo base >$A/data; : >$A/lock; sync $A/*
 as writer 'exec 7<$A/lock; flock 7'; begin waiter 'flock $C/lock true'
 await '$KEELFS waits $C | grep -q flock'
-as writer 'echo more >>$A/data && echo new >$A/new && flock -u 7'; result waiter
-as writer 'echo unsent >$A/later && sync $A'
+as writer 'unsent ">>$A/data" "more " && unsent ">$A/new" new && flock -u 7'; result waiter
+as writer 'unsent ">$A/later" later'
 leave; seen=$(flock $B/lock cat $B/data $B/new | xargs); du -s $B; come_back
 is "$seen" 'base more new'; as writer 'sync $A/data $A/later'; nothing_is_lost
 """);

@@ -41,6 +41,14 @@ before=$(logged 'is suspended: '); suspensions() { echo $(($(logged 'is suspende
 git() { command git -c user.name=a -c user.email=a@example.org -c gc.auto=0 "$@"; }
 # Changes these directories so often that their mount queues its next changes in them.
 busy() { perl -e 'for $d (@ARGV) { for (1..6) { mkdir("$d/busy") && rmdir("$d/busy") or die $! } }' "$@"; sync "$@"; }
+# unsent '>>FILE' TEXT: writes, and keeps the file open until this shell ends. Each close(2) would begin
+# the write-back, also that of a copy of the descriptor, as in `echo >&7`. The mode is that of Perl.
+unsent() {
+  rm -f written
+  perl -e '$shell = getppid; open(F, shift) && syswrite(F, shift) or die $!; open(R, ">written");
+    select(undef, undef, undef, 0.5) while getppid == $shell' "$@" &
+  await '[ -e written ]'
+}
 # A program that goes on after `touch go`. It has the directory in $d.
 program() {
   rm -f ready go

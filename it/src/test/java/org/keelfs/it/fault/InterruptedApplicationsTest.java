@@ -63,18 +63,11 @@ final class InterruptedApplicationsTest {
         hosts.runEachStep(fault + " file-locks");
     }
 
-    /** A's lock may still be in its queue, so both hosts can get it. */
-    @ParameterizedTest
-    @ValueSource(strings = {"pause", "cut --without-c"})
-    void countersUnderLocksByNameInBusyDirectories(String fault) {
-        hosts.runEachStep(fault + " name-locks timeout-mkdir");
-    }
-
     /** The server decides who gets the lock, so neither host sees an error. */
     @ParameterizedTest
     @ValueSource(strings = {"pause", "cut"})
-    void countersUnderLocksByNameInQuietDirectories(String fault) {
-        hosts.runEachStep(fault + " name-locks --quiet");
+    void countersUnderLocksByName(String fault) {
+        hosts.runEachStep(fault + " name-locks");
     }
 
     @ParameterizedTest

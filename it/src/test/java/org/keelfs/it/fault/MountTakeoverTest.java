@@ -274,7 +274,10 @@ final class MountTakeoverTest {
     void aLossIsReportedAlthoughTheMountEndsOrCrashesAgainDuringItsRecovery() {
         run(
                 """
-                lose() { setsid -w sh -c "echo lost >>m/$N/$1"; old=$(children); kill -9 $old; await "has_replaced $old"; }
+                lose() {
+                    signal STOP node1 node2 node3; setsid -w sh -c "echo lost >>m/$N/$1"
+                    old=$(children); kill -9 $old; signal CONT node1 node2 node3; await "has_replaced $old"
+                }
                 touch $A/{umount,signal,twice}; sync $A
                 mount_here main --dir $D; lose umount; exits 3 $KEELFS umount m; wait $mounter || true; grep -q "crash: /$N/umount" log
                 mount_here main --dir $D; lose signal; kill $mounter; exits 3 wait $mounter; grep -q "crash: /$N/signal" log

@@ -37,7 +37,7 @@ final class OutageTest {
     void aMountThatWaitsForNodesKeepsItsSession() {
         hosts.run(
 """
-mkdir $A/one $A/other; seq 5000 >expected; sync $A/*; admin status --wait-nodes 3 || true
+mkdir $A/one $A/other; seq 5000 >expected; touch $A/one/f $A/other/g; sync $A/*; admin status --wait-nodes 3 || true
 signal STOP node2 node3; cp expected $A/one/f; cp expected $A/other/g
 ls -l $B/one & ls=$!; sync $A/other/g & sync=$!
 $KEELFS sync $A & all=$!
@@ -54,7 +54,7 @@ cmp expected $B/one/f; cmp expected $B/other/g; is $(suspensions) 0
         hosts.run(
 """
 head -c 8k /dev/zero >$A/f; sync $A/f; signal STOP node1 node2 node3
-dd if=/dev/urandom of=$A/f bs=4k count=1 conv=notrunc; signal STOP mount1
+unsent "+<$A/f" $(head -c 3k /dev/urandom | base64 -w0); signal STOP mount1
 dd if=$B/f of=/dev/null iflag=direct bs=4k & reader=$!
 await '[ $(suspensions) = 1 ]'; sleep 1; signal CONT mount1; timeout 90 mkdir $A/d
 signal CONT node1 node2 node3; wait $reader; sync $A/f; cmp $A/f $B/f
@@ -80,7 +80,7 @@ await '[ $(<${waiting%/*}/max_background) = 128 ]'
     void aWaitingProgramCanBeKilled() {
         hosts.run(
 """
-head -c 1M /dev/urandom >$B/read; sync $B/read; echo dirty >$A/dirty; stat $A/read; mkdir $B/d; stat $A/d
+head -c 1M /dev/urandom >$B/read; sync $B/read; unsent ">$A/dirty" dirty; stat $A/read; mkdir $B/d; stat $A/d
 signal STOP node1 node2 node3 metadata1; waiting=()
 for call in "cat $A/read" "sync $A/dirty" "ls $A/d" "dd if=$A/read iflag=direct bs=4k"; do
   $call >/dev/null & waiting+=($!)

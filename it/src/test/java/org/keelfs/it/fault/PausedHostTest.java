@@ -100,10 +100,10 @@ is "$(<printed) $(<$B/data)" 'Input/output error next'; echo again >$A/data
     void aDroppedRenameCostsNoSyncedFile() {
         hosts.run(
 """
-mkdir $A/d; for f in mail conf; do echo synced >$A/d/$f; done; sync $A/d/*; busy $A/d
+for f in mail conf; do echo synced >$A/$f; done; sync $A/*; mkdir $A/d; mv $A/{mail,conf} $A/d
 signal STOP metadata1; : >$A/d/sent; sleep 0.3
 perl -e 'chdir shift; link("mail", "read") && rename("conf", "old") or die $!' $A/d
-signal STOP mount1; signal CONT metadata1; : >$B/d/other; signal CONT mount1
+signal STOP mount1; signal CONT metadata1; rm $B/d/sent; signal CONT mount1
 exits 1 rm $A/d/mail; says 'Input/output error'; exits 1 cp /dev/null $A/d/conf
 is "$(cat $B/d/{mail,conf} | xargs)" 'synced synced'
 $KEELFS job release $A; rm $A/d/mail
@@ -115,7 +115,7 @@ $KEELFS job release $A; rm $A/d/mail
     void aSleepingHostBlocksNoRestore() {
         hosts.run(
 """
-echo old >$B/f; admin snapshot create $N; echo new >$B/f; echo late >>$A/f
+echo old >$B/f; admin snapshot create $N; echo new >$B/f; unsent ">>$A/f" late
 signal STOP mount1; admin restore $B --from $N; signal CONT mount1
 is "$(cat $A/f $B/f | xargs)" 'old old'
 """);
@@ -205,9 +205,9 @@ is $(<$B/f) Late; grep -Ex 'base|late' $D/mnt2/.snapshots/$N/$N/f
         hosts.run(
 """
 echo base >$A/f; touch $A/{a,b}; sync $A/f
-printf AAAA | dd of=$A/f conv=notrunc status=none; echo A >$A/a; signal STOP mount1
+unsent "+<$A/f" AAAA; unsent ">$A/a" "A "; signal STOP mount1
 printf BB | dd of=$B/f conv=notrunc,fsync status=none
-printf b | dd of=$B/f conv=notrunc status=none; echo B >$B/b; signal STOP mount2
+unsent "+<$B/f" b; unsent ">$B/b" B; signal STOP mount2
 is $(<$C/f) BBse; du -s $C
 signal KILL metadata1; $KEELFS metadata-server --config $D/conf/metadata1.yaml \\
   >>$D/log/metadata1.log 2>&1 & disown
@@ -238,7 +238,7 @@ wait $guest; kill $server; wait $server
     void anAdministratorEvictsAHostThatIsSilent() {
         hosts.run(
 """
-echo base >$A/evicted; sync $A/evicted; admin snapshot create $N; echo late >>$A/evicted
+echo base >$A/evicted; sync $A/evicted; admin snapshot create $N; unsent ">>$A/evicted" late
 signal STOP mount1
 admin session evict $(admin session list | awk '/mnt1/ { print $1 }')
 admin session list >sessions; exits 1 grep mnt1 sessions; admin restore $B --from $N

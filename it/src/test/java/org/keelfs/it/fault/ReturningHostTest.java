@@ -114,7 +114,7 @@ open_firewall; firewall node1; wait $reader
 is "$(cat seen $B/log | xargs)" 'one two one two'
 
 # This file has no chunk yet.
-firewall node2 node3; echo first >>$C/empty; suspend empty
+firewall node2 node3; unsent ">>$C/empty" "first "; suspend empty
 sleep 3; timeout 3 ls -l $B; open_firewall; is "$(cat $C/empty $B/empty | xargs)" 'first first'
 """);
     }
@@ -123,7 +123,7 @@ sleep 3; timeout 3 ls -l $B; open_firewall; is "$(cat $C/empty $B/empty | xargs)
     void nodesThatTheServerMissesTooDoNotDelayTheResume() {
         run(
 """
-echo one >$C/log; sync $C/log; signal STOP node1 node2; echo two >>$C/log; suspend log
+echo one >$C/log; sync $C/log; signal STOP node1 node2; unsent ">>$C/log" two; suspend log
 timeout 40 mkdir $C/resumed; signal CONT node1 node2
 sync $C/log; is "$(xargs <$B/log)" 'one two'
 """);

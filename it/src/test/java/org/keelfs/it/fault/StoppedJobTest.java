@@ -79,9 +79,9 @@ as loser 'exec 7<&-'; await 'as loser "mkdir $A/again"'; is_not_listed loser
                 IS_STOPPED
                         +
 """
-job loser second third; job_prefix=$(as_user 1500) job user; mkdir -m 777 $A/d; block_queue $A/d
+job loser second third; job_prefix=$(as_user 1500) job user; mkdir -m 777 $A/d; block_queue
 as loser 'mkdir $A/d/lock'; as second 'mkdir $A/d/second'; as third 'mkdir $A/d/third'; as user 'mkdir $A/d/user'
-leave; mkdir $B/d/lock; rmdir $B/d/lock; come_back
+leave; touch $B/d; come_back
 is_stopped; is_listed; is "$(ls $C/d)" ''
 grep "keelfs job release .*$(<loser.id)" $D/log/mount1.log
 gets_eio bystander 'sync $A/d' # The first fsync of the directory reports its loss.
@@ -100,11 +100,11 @@ gets_eio third 'mkdir $A/d/third'; quit third; await 'is_not_listed third'
     void dataThatAnyJobWroteAfterALostChmodIsNotStoredUnderTheOldMode() {
         hosts.runWithJobs(
 """
-job one two; mkdir $A/d; for f in own other acl earlier; do echo old >$A/$f; sync $A/$f; done
-as two 'echo public >>$A/earlier'; block_queue $A/d
+job one two; for f in own other acl earlier; do echo old >$A/$f; sync $A/$f; done
+as two 'unsent ">>$A/earlier" public'; mkdir $A/d; block_queue
 as one 'mkdir $A/d/x; chmod 600 $A/{own,other,earlier}; setfacl -m o::- $A/acl; echo secret >>$A/own'
 as two 'echo secret >>$A/other; echo secret >>$A/acl'
-leave; mkdir $B/d/y; come_back; forget_losses
+leave; touch $B/d; come_back; forget_losses
 is "$(stat -c %a $C/{own,other,acl,earlier} | xargs)" '644 644 644 644'
 is "$(cat $C/{own,other,acl,earlier} | tr '\\0' 0 | xargs)" 'old old old old public'
 """);
@@ -115,8 +115,8 @@ is "$(cat $C/{own,other,acl,earlier} | tr '\\0' 0 | xargs)" 'old old old old pub
     void theLossOfAJobThatHasExitedIsReported() {
         hosts.runWithJobs(
 """
-forget_losses; mkdir $A/d; block_queue $A/d; setsid -w sh -c 'echo A >$A/d/report'
-leave; echo B >$B/d/report; sync $B/d/report; come_back
+forget_losses; mkdir $A/d; block_queue; setsid -w sh -c 'echo A >$A/d/report'
+leave; rm -r $B/d; mkdir $B/d; echo B >$B/d/report; sync $B/d/report; come_back
 exits 3 $KEELFS sync $A; is "$(cat {$A,$C}/d/report | xargs)" 'B B'
 grep "Conflict at /$N/d" $D/log/mount1.log; shows "^conflict: .*/$N/d"
 await 'grep -qs A $D/mnt2/lost+found/*/*-report'
@@ -130,8 +130,8 @@ await 'grep -qs A $D/mnt2/lost+found/*/*-report'
                 IS_STOPPED
                         +
 """
-job loser holder; : >$B/lock; mkdir $A/d; as holder 'exec 7<$A/lock; flock 7'
-block_queue $A/d; as loser 'mkdir $A/d/lock'; leave
+job loser holder; : >$B/lock; as holder 'exec 7<$A/lock; flock 7'
+mkdir $A/d; block_queue; as loser 'mkdir $A/d/lock'; leave
 admin session evict $(admin session list | awk '/mnt1/ { print $1 }')
 signal CONT mount1; await 'as bystander "mkdir -p $A/back && sync $A"'
 is_stopped; is_listed; gets_eio holder 'mkdir $A/d/held'
@@ -199,10 +199,10 @@ is "$(cat holds.said unlocks.said | sort -u)" 'Input/output error'; is "$(cat $C
     /** Otherwise A would put its secret into B's directory, which has other permissions. */
     @Test
     @Tag(Tags.FAULTS)
-    void ofTwoHostsThatMakeOneNameInAQuietDirectoryOneGetsEexist() {
+    void ofTwoHostsThatMakeOneNameInAnEstablishedDirectoryOneGetsEexist() {
         hosts.runWithJobs(
 """
-forget_losses; job owner; mkdir $A/d; sync $A/d; sleep 2.5
+forget_losses; job owner; mkdir $A/d; sync $A/d
 block_queue; begin owner 'mkdir -m 700 $A/d/private'; sleep 0.5
 leave; mkdir $B/d/private; come_back
 exits 1 result owner; says 'File exists'; as owner 'mkdir $A/d/other && sync $A/d'; nothing_is_lost
