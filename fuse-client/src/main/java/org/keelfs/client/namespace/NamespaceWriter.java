@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -580,6 +581,29 @@ public final class NamespaceWriter {
                 call.beforeWait(WaitRank.SERVER);
                 await(last);
             }
+        }
+    }
+
+    /**
+     * Waits until the queued changes of these files' permissions have reached the server or are
+     * lost. Data that was stored earlier could become readable under the old permissions.
+     */
+    public void awaitPermissions(Set<InodeId> files) {
+        if (idle) {
+            return;
+        }
+        synchronized (this) {
+            if (files.stream().allMatch(file -> queue.lastTouching(file) == 0)) {
+                return;
+            }
+            long last = 0;
+            for (Item<QueuedCommand> item : queue.unanswered()) {
+                if (item.payload().changesPermissions()
+                        && item.touched().stream().anyMatch(files::contains)) {
+                    last = item.number();
+                }
+            }
+            await(last);
         }
     }
 

@@ -8,11 +8,15 @@ import org.keelfs.client.api.Job;
 import org.keelfs.client.restart.Fact.QueuedChange;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
+import org.keelfs.namespace.Acl;
 import org.keelfs.namespace.CommandOutcome;
 import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.PinCommand;
+import org.keelfs.namespace.RemoveXattrCommand;
 import org.keelfs.namespace.Replay;
+import org.keelfs.namespace.SetAttributesCommand;
+import org.keelfs.namespace.SetXattrCommand;
 
 /**
  * A command that the mount has decided under its leases, and that the server has yet to confirm.
@@ -35,6 +39,17 @@ public record QueuedCommand(IssuedCommand issued, Job job, long sinceNs, Command
                                 Stream.ofNullable(expected.unlinked()))
                         .distinct()
                         .toList();
+    }
+
+    /** Whether the command changes the mode, an owner or the ACL of its subject. */
+    public boolean changesPermissions() {
+        return switch (command()) {
+            case SetAttributesCommand set ->
+                    set.mode() != null || set.uid() != null || set.gid() != null;
+            case SetXattrCommand set -> set.name().equals(Acl.ACCESS);
+            case RemoveXattrCommand remove -> remove.name().equals(Acl.ACCESS);
+            default -> false;
+        };
     }
 
     /** The directories whose entries the command changes. */

@@ -407,6 +407,7 @@ final class ClosedFiles {
                 if (some.size() > 1) {
                     List<InodeId> inodes = some.stream().map(closed -> closed.state.inode).toList();
                     writer.awaitTruncations(inodes);
+                    writer.awaitPermissions(Set.copyOf(inodes));
                     var _ = data.flushTogether(inodes);
                 }
             } catch (FsException e) {
@@ -429,6 +430,7 @@ final class ClosedFiles {
         FileState state = closed.state;
         FsException failure = null;
         try {
+            writer.awaitPermissions(Set.of(state.inode));
             writeBacks.store(state.inode);
             writeBacks.send(state.inode);
         } catch (FsException e) {

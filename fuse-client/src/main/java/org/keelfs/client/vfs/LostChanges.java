@@ -21,15 +21,11 @@ import org.keelfs.client.lock.LockedInodes;
 import org.keelfs.client.namespace.QueuedCommand;
 import org.keelfs.client.namespace.ReplayTarget;
 import org.keelfs.model.InodeId;
-import org.keelfs.namespace.Acl;
 import org.keelfs.namespace.CreateCommand;
 import org.keelfs.namespace.LinkCommand;
 import org.keelfs.namespace.NamespaceCommand;
-import org.keelfs.namespace.RemoveXattrCommand;
 import org.keelfs.namespace.RenameCommand;
 import org.keelfs.namespace.Replay;
-import org.keelfs.namespace.SetAttributesCommand;
-import org.keelfs.namespace.SetXattrCommand;
 import org.keelfs.namespace.UnlinkCommand;
 import org.keelfs.namespace.WriteBackCommand;
 import org.slf4j.Logger;
@@ -104,19 +100,9 @@ final class LostChanges implements ReplayTarget {
             jobs.onCommandLost(dropped.job());
             discard(dropped.job(), dropped.sinceNs());
         }
-        if (changesPermissions(dropped.command())) {
+        if (dropped.changesPermissions()) {
             dropped.subjects().forEach(inode -> discardWrites(inode, dropped.sinceNs()));
         }
-    }
-
-    private static boolean changesPermissions(NamespaceCommand<?> command) {
-        return switch (command) {
-            case SetAttributesCommand set ->
-                    set.mode() != null || set.uid() != null || set.gid() != null;
-            case SetXattrCommand set -> set.name().equals(Acl.ACCESS);
-            case RemoveXattrCommand remove -> remove.name().equals(Acl.ACCESS);
-            default -> false;
-        };
     }
 
     /**

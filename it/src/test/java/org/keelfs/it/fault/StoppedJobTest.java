@@ -100,13 +100,13 @@ gets_eio third 'mkdir $A/d/third'; quit third; await 'is_not_listed third'
     void dataThatAnyJobWroteAfterALostChmodIsNotStoredUnderTheOldMode() {
         hosts.runWithJobs(
 """
-job one two; for f in own other acl earlier; do echo old >$A/$f; sync $A/$f; done
+job one two; for f in own other acl overwritten earlier; do echo old >$A/$f; sync $A/$f; done
 as two 'unsent ">>$A/earlier" public'; mkdir $A/d; block_queue
-as one 'mkdir $A/d/x; chmod 600 $A/{own,other,earlier}; setfacl -m o::- $A/acl; echo secret >>$A/own'
-as two 'echo secret >>$A/other; echo secret >>$A/acl'
+as one 'mkdir $A/d/x; chmod 600 $A/{own,other,overwritten,earlier}; setfacl -m o::- $A/acl; echo secret >>$A/own'
+as two 'echo secret >>$A/other; echo secret >>$A/acl; echo new 1<>$A/overwritten'; sleep 0.3
 leave; touch $B/d; come_back; forget_losses
-is "$(stat -c %a $C/{own,other,acl,earlier} | xargs)" '644 644 644 644'
-is "$(cat $C/{own,other,acl,earlier} | tr '\\0' 0 | xargs)" 'old old old old public'
+is "$(stat -c %a $C/{own,other,acl,overwritten,earlier} | xargs)" '644 644 644 644 644'
+is "$(cat $C/{own,other,acl,overwritten,earlier} | tr '\\0' 0 | xargs)" 'old old old old old public'
 """);
     }
 
