@@ -116,6 +116,8 @@ final class FullClusterTest {
         assertNoSpace("mv $A/late/new $A/late/old");
         assertEquals(
                 137, shell("timeout -s KILL 2 cat $B/late/new || exit").exitCode(), "cat waits");
+        // The job's next change of a name fails once, so that `gzip f` does not remove f.
+        assertNoSpace("rm $A/late/1");
         shell("rm $A/late/1 $B/late/2; seq 9 | cmp - $B/late/old").orThrow();
         freeCapacity();
         shell("seq 5000 | cmp - $B/late/new").orThrow();
