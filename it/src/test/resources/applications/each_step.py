@@ -175,14 +175,14 @@ class Trial:
     def run_b(self, absent=False):
         return Run(self.application, "B", self.on(f"{D}/mnt2"), {self.start} if absent else (), absent)
 
-    def problems(self):
+    def problems(self, expects_no_error):
         runs = [run for run in (self.a, self.b, self.c, self.retry) if run]
         for run in runs:
             has_failed = run.process.returncode != 0 and not run.is_refused()
             has_eio = any(error in run.output() for error in self.application.errors)
             if not run.absent and (has_failed or has_eio):
                 yield f"the healthy host {run.host} failed: {run}"
-            elif run.absent and self.application.locks_by_name and run.process.returncode != 0:
+            elif run.absent and expects_no_error and run.process.returncode != 0:
                 yield f"{run.host} failed without a conflict: {run}"
             elif has_failed and not has_eio:
                 yield f"{run.host} failed, but not with EIO: {run}"
@@ -290,6 +290,9 @@ def retry_b(trials):
     """Where A's lock by name has kept B out, B tries again."""
     for trial in trials:
         if trial.application.locks_by_name and trial.b.is_refused():
+            if trial.a.process.returncode not in (0, REFUSED):
+                # A has failed before it could remove its lock, so an administrator does.
+                shell(f"rm -rf {trial.on(D + '/mnt2')}/lock")
             trial.retry = trial.run_b()
     await_ends(Run.started)
 
@@ -314,10 +317,11 @@ def main():
         sync(f"{D}/mnt2")
     retry_b(trials)
 
-    # The server decides who gets a lock by name, so nothing that is done under it can conflict.
+    # The server decides who gets a lock by name, so nothing that is done under it can conflict. Beside other
+    # applications, an fsync still fails if it waits behind a queued command of theirs that is lost.
     may_conflict = not all(trial.application.locks_by_name for trial in trials)
     with ThreadPoolExecutor(4) as pool:
-        found = pool.map(lambda trial: [f"{trial}: {text}" for text in trial.problems()], trials)
+        found = pool.map(lambda trial: [f"{trial}: {text}" for text in trial.problems(not may_conflict)], trials)
         problems = [problem for some in found for problem in some]
     if sync_code not in ((0, 3) if may_conflict else (0,)):
         problems.append(f"keelfs sync exits with {sync_code}")
