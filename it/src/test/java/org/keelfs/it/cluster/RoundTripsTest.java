@@ -198,7 +198,7 @@ final class RoundTripsTest {
     @Test
     void anOwnTreeIsReadAndRemovedWithoutTheServer() {
         cluster.shell(
-                        "mkdir -p own/{1..200} && for d in own/*; do echo hello | tee $d/{a,b,c,d}; done && sync own/*/*",
+                        "mkdir -p own/{1..200} && for d in own/*; do echo hello | tee $d/{a,b,c,d}; done && sync own/*",
                         SHELL)
                 .orThrow();
         double calls = callsForEach(1, "grep -r hello own && rm -r own");
@@ -400,11 +400,12 @@ final class RoundTripsTest {
     }
 
     /**
-     * As rsync and editors do. Each rename waits for a layout, but not for SUBMIT (decision 0125).
+     * As rsync and editors do. In a directory under construction, each rename waits for a layout,
+     * but not for SUBMIT (decision 0125).
      */
     @Test
     void aFileThatReplacesAnotherAsksTheServerOnce() throws IOException {
-        cluster.shell("mkdir saved && touch saved/{1..200} && sync saved", SHELL).orThrow();
+        cluster.shell("mkdir saved && touch saved/{1..200}", SHELL).orThrow();
         Path saved = cluster.mount(1).resolve("saved");
         double before = metadataCalls();
         for (int i = 1; i <= 200; i++) {
@@ -421,9 +422,9 @@ final class RoundTripsTest {
                         .strip());
     }
 
-    /** One call has the name and the size. Most layouts come in advance. */
+    /** For the name, the layout and the size. */
     @Test
-    void theSyncOfANewFileAsksTheServerOnce() throws IOException {
+    void aNewFileAndItsSyncTakeThreeCalls() throws IOException {
         Path synced = Files.createDirectory(cluster.mount(1).resolve("synced"));
         double before = metadataCalls();
         for (int i = 0; i < 200; i++) {
@@ -437,8 +438,26 @@ final class RoundTripsTest {
             }
         }
         double calls = (metadataCalls() - before) / 200;
-        // The first files ask one by one, and so do those after a pause.
-        assertTrue(calls < 1.5 + OTHERS, calls + " calls for each file");
+        assertTrue(calls < 3 + OTHERS, calls + " calls for each file");
+    }
+
+    /** The mount's cache of the directory outlives its own changes, so no LOOKUP comes first. */
+    @Test
+    void aCreateInAnEstablishedDirectoryAsksTheServerOnce() {
+        cluster.shell(
+                        "mkdir established && touch established/old{1..100} && sync established",
+                        SHELL)
+                .orThrow();
+        String submits = "keelfs_rpc_calls_total{method=\"submit\"";
+        for (int mount = 1; mount <= 2; mount++) {
+            double before = sum(submits, "mount" + mount);
+            double calls =
+                    callsForEach(
+                            mount,
+                            "for i in {1..200}; do : > established/%d.$i; done".formatted(mount));
+            assertTrue(sum(submits, "mount" + mount) - before >= 200, "a create was queued");
+            assertTrue(calls < 1.1, calls + " calls for each file");
+        }
     }
 
     /** Bytes in a chunk that the server has dropped would be lost. */
@@ -462,25 +481,25 @@ final class RoundTripsTest {
                 + sum("keelfs_rpc_calls_total{method=\"layout\"", "mount1");
     }
 
-    /** Both try the same names too. One by one, each file takes four calls. */
+    /** Both try the same names too. Each file takes a LOOKUP and a SUBMIT, and no lease moves. */
     @Test
-    void busyMountsTakeTurnsWithADirectory() {
+    void busyMountsShareADirectory() {
         String script =
                 """
      mkdir both
      fill() {
          set -C
-         for i in {1..2000}; do : > "$1/both/$2$i"; done
-         for i in {1..2000..50}; do if : 2>/dev/null > "$1/both/one$i"; then echo won; fi; done
+         for i in {1..500}; do : > "$1/both/$2$i"; done
+         for i in {1..40}; do if : 2>/dev/null > "$1/both/one$i"; then echo won; fi; done
      }
      { fill . a & fill '%s' b; wait; } | wc -l
      ls both | wc -l
      """;
         double before = sum("keelfs_rpc_calls_total", "mount1", "mount2");
         assertEquals(
-                "40\n4040\n", cluster.shell(script.formatted(cluster.mount(2)), SHELL).orThrow());
-        double calls = (sum("keelfs_rpc_calls_total", "mount1", "mount2") - before) / 4040;
-        assertTrue(calls < 2, calls + " calls for each file");
+                "40\n1040\n", cluster.shell(script.formatted(cluster.mount(2)), SHELL).orThrow());
+        double calls = (sum("keelfs_rpc_calls_total", "mount1", "mount2") - before) / 1040;
+        assertTrue(calls < 2 + 2 * OTHERS, calls + " calls for each file");
     }
 
     /**

@@ -123,9 +123,7 @@ final class KeptLockScenesTest {
     private Descriptor lockAndWrite() {
         Descriptor lock = holder.process().open(holder.inode("lock"), OpenFlags.READ_ONLY);
         assertTrue(lock.lock(true, FileLock.Type.EXCLUSIVE, true));
-        try (Descriptor data = holder.open("data")) {
-            data.write(0, "new".getBytes(UTF_8), true);
-        }
+        holder.open("data").write(0, "new".getBytes(UTF_8), true); // A close would store it.
         return lock;
     }
 

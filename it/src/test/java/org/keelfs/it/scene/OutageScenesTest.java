@@ -58,9 +58,6 @@ final class OutageScenesTest {
             throws Exception {
         var shell = MountShell.on(run, 1);
         shell.mkdir("own");
-        for (int i = 0; i < 12; i++) {
-            shell.append("own/" + i, "x"); // The mount takes the directory over.
-        }
         Thread reader;
         try (var _ = fault.get()) {
             shell.mkdir("own/queued");
@@ -99,10 +96,8 @@ final class OutageScenesTest {
             throws InterruptedException {
         var shell = MountShell.on(run, 1);
         InodeId own = shell.mkdir("own");
-        for (int i = 0; i < 12; i++) {
-            shell.append("own/" + i, "x"); // The mount takes the directory over.
-        }
-        VirtualTime.sleep(3 * S); // The server decides the first changes after a pause.
+        shell.process()
+                .fsyncDirectory(own); // The mount keeps its lease, but the server decides names.
         FuseConnection kernel = run.cluster().mounts().getFirst().kernel().connection();
         Thread chmod;
         try (var _ = run.faults().begin(FaultKind.HUNG_DISK, run.cluster().leader())) {

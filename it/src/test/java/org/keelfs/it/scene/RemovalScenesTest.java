@@ -31,12 +31,9 @@ final class RemovalScenesTest {
     void aQueuedUnlinkIsNotUndoneByAnOpen(Simulation run) {
         var shell = MountShell.on(run, 1);
         shell.mkdir("own");
-        for (int i = 0; i < 12; i++) {
-            shell.append("own/" + i, "x"); // The mount takes the directory over.
-        }
-        InodeId file = shell.inode("own/11");
-        shell.remove("own/11");
-
+        shell.open("own/file").close();
+        InodeId file = shell.inode("own/file");
+        shell.remove("own/file");
         FailedCall open =
                 assertThrows(
                         FailedCall.class, () -> shell.process().open(file, OpenFlags.READ_WRITE));

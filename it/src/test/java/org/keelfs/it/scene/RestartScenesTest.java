@@ -303,7 +303,7 @@ final class RestartScenesTest {
         var shell = MountShell.on(run, 1);
         shell.mkdir("own");
         for (int i = 0; i < 12; i++) {
-            shell.mkdir("own/" + i); // The mount takes the directory over.
+            shell.mkdir("own/" + i);
         }
         run.faults().crash(first(run));
         assertFalse(MountShell.on(run, 2).exists("own/11"));

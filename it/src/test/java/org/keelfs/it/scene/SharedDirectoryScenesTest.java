@@ -169,19 +169,6 @@ final class SharedDirectoryScenesTest {
         assertEquals(0750, first.permissions(directory).mode());
     }
 
-    @Scene("programs=0")
-    void aTightLoopTakesTheDirectoryOver(Simulation run) {
-        share(run);
-        try (var _ = new BackgroundLoop(20 * MS, () -> second.lookup(directory, ONE))) {
-            boolean owned = false;
-            for (int i = 0; i < 12; i++) {
-                create(first, Name.of("f" + i));
-                owned |= leases(run, 0).mode(directory) == LeaseMode.WRITE;
-            }
-            assertTrue(owned);
-        }
-    }
-
     /** Leaves the directory empty and shared, with its permissions cached at both hosts. */
     private void share(Simulation run) {
         if (directory == null) {

@@ -2,6 +2,7 @@ package org.keelfs.it.scene;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotNull;
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.keelfs.client.api.OpenFlags.EXCLUSIVE;
@@ -14,6 +15,7 @@ import static org.keelfs.it.system.kernel.KernelModel.PAGE_BYTES;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.function.Executable;
 import org.keelfs.base.Errno;
@@ -49,7 +51,6 @@ final class SuspensionScenesTest {
     private UserProcess laptop;
     private UserProcess desktop;
 
-    /** The laptop has just made it, and so queues its changes of names there. */
     private InodeId directory;
 
     @Scene("programs=0")
@@ -135,7 +136,7 @@ final class SuspensionScenesTest {
     void aWriteUnderALockDoesNotAppearAfterTheNextHolder(Simulation run) {
         prepare(run);
         try (var _ = lock(laptop)) {
-            write(laptop, OF_LAPTOP).close();
+            var _ = write(laptop, OF_LAPTOP); // A close would store it.
         }
         byte seenUnderLock;
         try (var _ = disconnectLaptop(run);
@@ -145,31 +146,36 @@ final class SuspensionScenesTest {
         assertEquals(seenUnderLock, read(desktop));
     }
 
+    /** The laptop queues the last of these removals. */
     @Scene("programs=0")
-    void aLateRenameDoesNotReplaceASyncedFile(Simulation run) {
+    void aLateRemovalDoesNotRemoveANewerFile(Simulation run) {
         prepare(run);
-        replace(laptop, OF_LAPTOP);
+        List<Name> names = Stream.of("a", "b", "c", "d").map(Name::of).toList();
+        names.forEach(name -> laptop.create(directory, name, WRITE_ONLY).close());
+        names.forEach(name -> laptop.remove(directory, name, false));
         try (var _ = disconnectLaptop(run)) {
-            replace(desktop, OF_DESKTOP);
-            desktop.fsyncDirectory(directory);
+            desktop.remove(directory, names.getLast(), false);
+            create(desktop, names.getLast(), OF_DESKTOP);
         }
-        assertEquals(OF_DESKTOP, read(desktop));
+        assertNotNull(desktop.lookup(directory, names.getLast()));
     }
 
+    /** Another host breaks a lock in a directory under construction, which only removes a name. */
     @Scene("programs=0")
     void aQueuedCommandIsLostWithAnEarlierOne(Simulation run) {
         prepare(run);
+        InodeId disturbed = laptop.mkdir(InodeId.ROOT, Name.of("disturbed"));
         InodeId undisturbed = laptop.mkdir(InodeId.ROOT, Name.of("undisturbed"));
+        laptop.mkdir(disturbed, LOCK);
         laptop.fsyncDirectory(InodeId.ROOT);
         UserProcess otherJob = run.cluster().mounts().getFirst().kernel().startProcess();
-        laptop.mkdir(directory, Name.of("earlier"));
+        laptop.mkdir(disturbed, Name.of("earlier"));
         otherJob.mkdir(undisturbed, Name.of("later"));
         try (var _ = disconnectLaptop(run)) {
-            desktop.mkdir(directory, Name.of("conflict"));
+            desktop.remove(disturbed, LOCK, true);
         }
-        if (desktop.resolve("undisturbed/later") != null) {
-            assertNotNull(desktop.resolve("work/earlier"), "only the later command has survived");
-        }
+        assertNull(desktop.resolve("disturbed/earlier"));
+        assertNull(desktop.resolve("undisturbed/later"));
     }
 
     /** The leader loses its peers just when it decides to suspend the laptop. */
@@ -252,13 +258,6 @@ final class SuspensionScenesTest {
             file.write(0, page(version), false);
             file.fsync(false);
         }
-    }
-
-    /** Renames a new file over the data file. The contents are synced, but the rename is not. */
-    private void replace(UserProcess process, byte version) {
-        Name temporary = Name.of("new" + version);
-        create(process, temporary, version);
-        process.rename(directory, temporary, directory, DATA, 0);
     }
 
     private void create(UserProcess process, Name name, byte version) {
