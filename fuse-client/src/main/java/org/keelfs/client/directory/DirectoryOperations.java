@@ -333,10 +333,12 @@ public final class DirectoryOperations {
 
     /**
      * Acquires the WRITE lease of a directory, and reads its ACLs and entries, or only the first
-     * entries if it is large. Fails with EAGAIN if other mounts share or build the directory.
+     * entries if it is large. Fails with EAGAIN if other mounts share the directory, and for a
+     * {@code keelfs} command if one is building it.
      */
     void own(Call call, InodeId directory) {
-        access.use(call, directory, LeaseMode.WRITE, false, LeaseOptions.UNLESS_SHARED).close();
+        var options = LeaseOptions.unlessShared(call.job().canBeStopped());
+        access.use(call, directory, LeaseMode.WRITE, false, options).close();
         var _ = reader.xattrs(call, directory);
         CachedDirectory cached = cache.directory(directory);
         boolean known = cached.knowsAbsences() && cached.nextPosition() > 0;

@@ -310,6 +310,7 @@ public final class Leases {
                                             .setInode(inode.value())
                                             .setMode(WireModes.toWire(needed.get()))
                                             .setUnlessShared(options.unlessShared())
+                                            .setAddsNoNames(options.addsNoNames())
                                             .setAcceptsDirect(options.acceptsDirect())
                                             .setDirectWriteEnd(options.directWriteEnd())
                                             .build(),

@@ -12,7 +12,7 @@ import java.util.concurrent.CopyOnWriteArraySet;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Gatherers;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -117,7 +117,10 @@ final class ClosedFiles {
     /** For each job, a closed file whose data is lost for good. Guarded by itself. */
     private final Map<Job, FileState> losses = BoundedMap.fifo(LOSSES_MAX);
 
-    private final AtomicBoolean isGathering = new AtomicBoolean();
+    /**
+     * The calls of {@link #storeSoon} that are pending, or were served within {@link #GATHER_MS}.
+     */
+    private final AtomicInteger requests = new AtomicInteger();
 
     /**
      * @param waiters runs each task on a thread that may wait
@@ -164,7 +167,7 @@ final class ClosedFiles {
         unsaved.put(inode, closed);
         if (!constructions.protects(inode)) {
             exposed.put(inode, closed);
-            storeExposedSoon();
+            storeSoon();
         }
     }
 
@@ -319,7 +322,7 @@ final class ClosedFiles {
     /** Another mount wants this inode. If it is under construction, that ends. Never waits. */
     void onRecalled(InodeId inode) {
         if (constructions.stop(inode)) {
-            endInBackground(List.of(inode), List.of());
+            storeSoon();
         }
     }
 
@@ -329,31 +332,31 @@ final class ClosedFiles {
      */
     void tick() {
         constructions.forgetFiles(file -> !isOpen(file) && !unsaved.containsKey(file));
-        List<Closed> clean =
-                unsaved.values().stream()
-                        .filter(closed -> !data.isDirty(closed.state.inode))
-                        .toList();
-        endInBackground(constructions.stopDue(false), clean);
+        if (!unsaved.isEmpty() || !constructions.isEmpty()) {
+            waiters.execute(
+                    () ->
+                            storeDue(
+                                    unsaved.values().stream()
+                                            .filter(closed -> !data.isDirty(closed.state.inode))));
+        }
     }
 
     private boolean isOpen(InodeId file) {
         return states.ifPresent(file) instanceof FileState state && state.handles.isOpen();
     }
 
-    /** Leaves the files whose write-back is failing to the retries of the data path. */
-    private void endInBackground(List<InodeId> ending, List<Closed> clean) {
-        if (ending.isEmpty() && clean.isEmpty()) {
-            return;
-        }
-        waiters.execute(
-                () -> {
-                    store(
-                            Stream.concat(clean.stream(), unsavedIn(ending).stream())
-                                    .filter(closed -> data.failure(closed.state.inode) == null)
-                                    .filter(Closed::beginAttempt)
-                                    .toList());
-                    clearMarks(ending);
-                });
+    /**
+     * Stores these files, and those of the constructions that are ending. Leaves the files whose
+     * write-back is failing to the retries of the data path.
+     */
+    private void storeDue(Stream<Closed> files) {
+        List<InodeId> ending = constructions.stopDue(false);
+        store(
+                Stream.concat(files, unsavedIn(ending).stream())
+                        .filter(closed -> data.failure(closed.state.inode) == null)
+                        .filter(Closed::beginAttempt)
+                        .toList());
+        clearMarks(ending);
     }
 
     private List<Closed> unsavedIn(List<InodeId> directories) {
@@ -374,26 +377,23 @@ final class ClosedFiles {
 
     // ---- storing ----
 
-    private void storeExposedSoon() {
-        if (isGathering.compareAndSet(false, true)) {
-            waiters.execute(this::storeExposed);
+    /** Begins a write-back, or joins the next one if the last has only just begun. */
+    private void storeSoon() {
+        if (requests.getAndIncrement() == 0) {
+            waiters.execute(this::storeRequested);
         }
     }
 
-    private void storeExposed() {
+    private void storeRequested() {
+        int served = requests.get();
         CompletableFuture.delayedExecutor(GATHER_MS, TimeUnit.MILLISECONDS, waiters)
                 .execute(
                         () -> {
-                            isGathering.set(false);
-                            if (exposed.values().stream().anyMatch(Closed::isNew)) {
-                                storeExposedSoon();
+                            if (requests.addAndGet(-served) > 0) {
+                                storeRequested();
                             }
                         });
-        store(
-                exposed.values().stream()
-                        .filter(Closed::isNew)
-                        .filter(Closed::beginAttempt)
-                        .toList());
+        storeDue(exposed.values().stream().filter(Closed::isNew));
     }
 
     /**

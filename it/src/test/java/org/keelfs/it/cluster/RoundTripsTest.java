@@ -266,8 +266,11 @@ final class RoundTripsTest {
         String life = "touch gone/{1..200} && %s && rm gone/* && sync gone";
         cluster.shell("mkdir gone && " + life.formatted("sync gone"), SHELL).orThrow();
         cluster.shell(life.formatted("true"), SHELL).orThrow();
-        double more = sum("keelfs_metadata_leases", "metadata1") - before;
-        assertTrue(more < 10, more + " leases more");
+        // A file that the server has made stays pinned for a few seconds after its removal.
+        Cluster.await(
+                SHELL,
+                "the end of the leases",
+                () -> sum("keelfs_metadata_leases", "metadata1") - before < 10);
     }
 
     @Test
@@ -450,11 +453,11 @@ final class RoundTripsTest {
                 .orThrow();
         String submits = "keelfs_rpc_calls_total{method=\"submit\"";
         for (int mount = 1; mount <= 2; mount++) {
+            String create = "for i in {1..200}; do : > established/%d.%s$i; done";
+            // The first lookups make the mount fetch the entries.
+            double _ = callsForEach(mount, create.formatted(mount, "first"));
             double before = sum(submits, "mount" + mount);
-            double calls =
-                    callsForEach(
-                            mount,
-                            "for i in {1..200}; do : > established/%d.$i; done".formatted(mount));
+            double calls = callsForEach(mount, create.formatted(mount, ""));
             assertTrue(sum(submits, "mount" + mount) - before >= 200, "a create was queued");
             assertTrue(calls < 1.1, calls + " calls for each file");
         }
@@ -481,7 +484,7 @@ final class RoundTripsTest {
                 + sum("keelfs_rpc_calls_total{method=\"layout\"", "mount1");
     }
 
-    /** Both try the same names too. Each file takes a LOOKUP and a SUBMIT, and no lease moves. */
+    /** Both try the same names too. The directory's lease does not move with each file. */
     @Test
     void busyMountsShareADirectory() {
         String script =
@@ -495,11 +498,11 @@ final class RoundTripsTest {
      { fill . a & fill '%s' b; wait; } | wc -l
      ls both | wc -l
      """;
-        double before = sum("keelfs_rpc_calls_total", "mount1", "mount2");
+        double before = sum("keelfs_metadata_recalls_total", "metadata1");
         assertEquals(
                 "40\n1040\n", cluster.shell(script.formatted(cluster.mount(2)), SHELL).orThrow());
-        double calls = (sum("keelfs_rpc_calls_total", "mount1", "mount2") - before) / 1040;
-        assertTrue(calls < 2 + 2 * OTHERS, calls + " calls for each file");
+        double recalls = (sum("keelfs_metadata_recalls_total", "metadata1") - before) / 1040;
+        assertTrue(recalls < OTHERS, recalls + " recalls for each file");
     }
 
     /**

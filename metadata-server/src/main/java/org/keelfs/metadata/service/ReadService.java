@@ -485,7 +485,11 @@ public final class ReadService {
     /** Whether WRITE is refused, because other mounts share or build this directory. */
     private boolean isRefusedDirectory(Session session, InodeId id, AcquireLeaseRequest request) {
         return (leases.sharedDirectories().onUse(session.id(), id) && request.getUnlessShared())
-                || log.read(tables -> ConstructionRules.isBuiltByOther(tables, id, session.id()));
+                || (!request.getAddsNoNames()
+                        && log.read(
+                                tables ->
+                                        ConstructionRules.isBuiltByOther(
+                                                tables, id, session.id())));
     }
 
     private boolean choosesDirect(Session session, InodeId id, AcquireLeaseRequest request) {
