@@ -19,6 +19,7 @@ import org.keelfs.model.SessionPrivileges;
  * @param leaseTermMs the lease term that the mount was told for this session. Every later server
  *     waits for this term, whatever its own setting is.
  * @param privileges its role, and the ids that it may act as
+ * @param site lets a later leader name a mount that is absent
  */
 public record SessionRow(
         SessionId id,
@@ -31,7 +32,14 @@ public record SessionRow(
         InodePool pool,
         int leaseTermMs,
         SessionPrivileges privileges,
-        LastSuspension suspension) {
+        LastSuspension suspension,
+        MountSite site) {
+    /** The host and the mount point that a mount has reported, or empty strings. */
+    public record MountSite(String host, String directory) {
+        /** The value for a new session. */
+        public static final MountSite UNKNOWN = new MountSite("", "");
+    }
+
     /**
      * The last suspension of a session.
      *
@@ -71,7 +79,8 @@ public record SessionRow(
                 pool,
                 0,
                 SessionPrivileges.ROOT,
-                LastSuspension.NONE);
+                LastSuspension.NONE,
+                MountSite.UNKNOWN);
     }
 
     public SessionRow withState(State newState) {
@@ -104,7 +113,24 @@ public record SessionRow(
                 pool,
                 leaseTermMs,
                 privileges,
-                new LastSuspension(true, epoch, sinceMs));
+                new LastSuspension(true, epoch, sinceMs),
+                site);
+    }
+
+    public SessionRow withSite(MountSite newSite) {
+        return new SessionRow(
+                id,
+                mountId,
+                volume,
+                state,
+                certificate,
+                answeredSequence,
+                acknowledgedSequence,
+                pool,
+                leaseTermMs,
+                privileges,
+                suspension,
+                newSite);
     }
 
     private SessionRow with(State newState, long answered, long acknowledged, InodePool newPool) {
@@ -119,6 +145,7 @@ public record SessionRow(
                 newPool,
                 leaseTermMs,
                 privileges,
-                suspension);
+                suspension,
+                site);
     }
 }

@@ -38,8 +38,8 @@ final class PausedHostTest {
 mkdir $A/repo source; git -C $A/repo init -q; seq 100 >$A/repo/a
 git -C $A/repo add a; git -C $A/repo commit -qm one; sync $(find $A)
 for i in $(seq 20); do head -c 20000 /dev/urandom >source/$i; done; cp -r source photos
-seq 200 >$A/repo/a; git -C $A/repo commit -qam two; mv photos $A/
-signal STOP mount1; du -s $B; cp -r $B copy
+seq 200 >$A/repo/a; git -C $A/repo commit -qam two; mv photos $A/; sync $A
+signal STOP mount1; du -s $B; exits 1 cp -r $B copy; says "photos/1.*busy"
 # The server first compares the chunks that the silent mount could write.
 await 'exits 0 admin status'; says 'mnt1 is suspended'
 signal CONT mount1
@@ -167,16 +167,16 @@ done
     void queuedNamesArriveUpToTheFirstConflict() {
         hosts.run(
 """
-mkdir $A/{d,e}; sync $A; busy $A/{d,e}
+mkdir $A/{d,e}; : >$A/e/unrelated; sync $A
 signal STOP metadata1
 : >$A/d/sent; sleep 0.3
 echo A >$A/d/before; echo A >$A/e/conflict; echo A >$A/d/after
 signal STOP mount1; signal CONT metadata1
-exits 1 test -e $B/d/before; echo B >$B/e/unrelated
+exits 1 test -e $B/d/before; rm $B/e/unrelated
 signal CONT mount1; exits 3 $KEELFS sync $A
 for m in $A $B; do
-  is "$(ls $m/d | xargs) / $(ls $m/e)" 'before sent / unrelated'
-  is "$(cat $m/d/before $m/e/unrelated | xargs)" 'A B'
+  is "$(ls $m/d | xargs) / $(ls $m/e)" 'before sent / '
+  is $(<$m/d/before) A
 done
 for f in conflict after; do await "grep -qs A $D/mnt2/lost+found/*/*-$f"; done
 exits 1 touch $A/d/after; $KEELFS job release $A

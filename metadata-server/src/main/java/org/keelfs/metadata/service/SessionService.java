@@ -38,6 +38,7 @@ import org.keelfs.rpc.RpcPeer;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.Rpcs;
+import org.keelfs.schema.SessionRow;
 import org.keelfs.schema.VolumeRow;
 import org.keelfs.wire.PrivilegesCodec;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionReply;
@@ -441,6 +442,23 @@ public final class SessionService {
         }
     }
 
+    /** Stores the first host and mount point that a mount reports. */
+    private void recordSite(SessionId id, MountReport report) {
+        if (!report.getHost().isEmpty()
+                && log.read(tables -> tables.session(id)) instanceof SessionRow known
+                && known.site().host().isEmpty()) {
+            var site = new SessionRow.MountSite(report.getHost(), report.getDirectory());
+            var _ =
+                    log.submit(
+                            tables -> {
+                                if (tables.session(id) instanceof SessionRow row) {
+                                    tables.putSession(row.withSite(site));
+                                }
+                                return true;
+                            });
+        }
+    }
+
     /** Sets the connection of this session. Recalls go back over it. */
     private void attach(Session session, RpcPeer peer) {
         if (sessions.isAttached(session, peer)) {
@@ -482,6 +500,7 @@ public final class SessionService {
         }
         if (request.getResumable()) {
             allowSuspension(session.id());
+            recordSite(session.id(), request.getReport());
         }
         if (request.getProvisionalPins()) {
             session.allowProvisionalPins();

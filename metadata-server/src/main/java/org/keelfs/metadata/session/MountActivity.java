@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Set;
 import org.keelfs.metadata.monitor.ClockDifference;
 import org.keelfs.metrics.Latencies;
+import org.keelfs.schema.SessionRow;
 import org.keelfs.wire.proto.MetadataProto.MountReport;
 import org.keelfs.wire.proto.MetadataProto.MountStatus;
 import org.keelfs.wire.proto.MetadataProto.OperationsReport;
@@ -27,7 +28,7 @@ public final class MountActivity {
     private static final int BUSY_DIRECTORIES_MAX = 3;
 
     private final Set<String> busyDirectories = new LinkedHashSet<>();
-    private MountReport last = MountReport.getDefaultInstance();
+    private MountReport last;
     private final ClockDifference clock = new ClockDifference();
     private MountReport windowStart = MountReport.getDefaultInstance();
     private long windowStartNs;
@@ -35,6 +36,13 @@ public final class MountActivity {
 
     /** The latencies of the operations that the rates cover. */
     private List<Latencies> times = List.of();
+
+    /**
+     * @param site stands in for the mount's first report to this leader
+     */
+    MountActivity(SessionRow.MountSite site) {
+        last = MountReport.newBuilder().setHost(site.host()).setDirectory(site.directory()).build();
+    }
 
     /** Notes that another mount was refused in a directory that this suspended one is building. */
     void onBusy(String directory) {

@@ -78,7 +78,7 @@ public final class Sessions {
         private final ByteString subject;
         private final SessionPrivileges privileges;
         private final List<RpcPeer> peers = new ArrayList<>(2);
-        private final MountActivity activity = new MountActivity();
+        private final MountActivity activity;
         private int keyGeneration;
         private boolean releasesProvisionalPins;
 
@@ -90,6 +90,7 @@ public final class Sessions {
         private Session(SessionRow row) {
             id = row.id();
             volume = row.volume();
+            activity = new MountActivity(row.site());
             mountId = row.mountId();
             privileges = row.privileges();
             subject = ByteString.copyFrom(row.certificate());

@@ -295,6 +295,8 @@ final class RowMessages {
                 .setResumable(row.suspension().allowed())
                 .setSuspendedAt(row.suspension().epoch())
                 .setSuspendedSinceMs(row.suspension().sinceMs())
+                .setHost(row.site().host())
+                .setDirectory(row.site().directory())
                 .setRights(message(row.privileges()))
                 .setPool(
                         Rows.Session.InodePool.newBuilder()
@@ -328,7 +330,8 @@ final class RowMessages {
                 in.getLeaseTermMs(),
                 privileges(in.getRights()),
                 new SessionRow.LastSuspension(
-                        in.getResumable(), in.getSuspendedAt(), in.getSuspendedSinceMs()));
+                        in.getResumable(), in.getSuspendedAt(), in.getSuspendedSinceMs()),
+                new SessionRow.MountSite(in.getHost(), in.getDirectory()));
     }
 
     static Rows.Rights message(SessionPrivileges privileges) {

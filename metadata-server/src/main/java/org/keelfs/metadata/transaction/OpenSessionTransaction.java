@@ -49,7 +49,8 @@ public record OpenSessionTransaction(
                                 InodePool.EMPTY.refilled(tables).refilled(tables),
                                 leaseTermMs,
                                 privileges,
-                                SessionRow.LastSuspension.NONE);
+                                SessionRow.LastSuspension.NONE,
+                                SessionRow.MountSite.UNKNOWN);
                 tables.putSession(session);
                 QuotaBound.countSessions(tables, row.id());
                 return new NewSession(session, row);
