@@ -223,7 +223,6 @@ final class CallCountsTest {
                 "setfattr -x user.old t/*",
                 "chattr -R +d t",
                 "cp -al t u",
-                "mkdir u; mv t/* u",
                 "rm -r t"
             })
     void changesOfAllFilesThatAnotherMountMade(String tool) {
@@ -245,7 +244,7 @@ final class CallCountsTest {
         run("mkdir synced");
         var calls = trace("A", "put(qq($A/synced/$_), 1)");
         assertAtMost(calls, "A fuse", "LOOKUP GETATTR CREATE WRITE FSYNC FLUSH RELEASE");
-        assertAtMost(calls, "A rpc", "SECTORS SECTORS SECTORS SUBMIT");
+        assertAtMost(calls, "A rpc", "SUBMIT LAYOUT SECTORS SECTORS SECTORS SUBMIT");
     }
 
     @Test

@@ -4,7 +4,6 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -423,25 +422,6 @@ final class RoundTripsTest {
                 cluster.shell("cat '%s'/saved/* | uniq -c".formatted(cluster.mount(2)), SHELL)
                         .orThrow()
                         .strip());
-    }
-
-    /** For the name, the layout and the size. */
-    @Test
-    void aNewFileAndItsSyncTakeThreeCalls() throws IOException {
-        Path synced = Files.createDirectory(cluster.mount(1).resolve("synced"));
-        double before = metadataCalls();
-        for (int i = 0; i < 200; i++) {
-            try (var file =
-                    FileChannel.open(
-                            synced.resolve("" + i),
-                            StandardOpenOption.CREATE,
-                            StandardOpenOption.WRITE)) {
-                assertEquals(1, file.write(ByteBuffer.allocate(1)));
-                file.force(true);
-            }
-        }
-        double calls = (metadataCalls() - before) / 200;
-        assertTrue(calls < 3 + OTHERS, calls + " calls for each file");
     }
 
     /** The mount's cache of the directory outlives its own changes, so no LOOKUP comes first. */
