@@ -75,6 +75,9 @@ public final class Jobs {
 
     private final Map<Job, Set<Loss>> lostData = new ConcurrentHashMap<>();
 
+    /** For each job, whether the loss of a file that it has closed is still unreported. */
+    private final Map<Job, BooleanSupplier> lostFiles = new ConcurrentHashMap<>();
+
     private volatile Consumer<Job> beforeStopEnds = _ -> {};
 
     /**
@@ -142,6 +145,7 @@ public final class Jobs {
                         loss ->
                                 loss.fact.process() == caller.pid()
                                         && loss.isUnreported.getAsBoolean())) {
+            lostFiles.remove(call.job());
             throw new FsException(Errno.EIO, "an earlier write of this process was lost");
         }
     }
@@ -164,6 +168,29 @@ public final class Jobs {
                 && processes.status(thread) instanceof ProcessStatus writer) {
             add(job, new Loss(new LostData(job.id(), writer.pid(), inode), isUnreported));
         }
+    }
+
+    /** A file that a job has closed is lost. The process that wrote it may have exited. */
+    public void onClosedFileLost(Job job, BooleanSupplier isUnreported) {
+        if (job.canBeStopped()) {
+            lostFiles.put(job, isUnreported);
+        }
+    }
+
+    /**
+     * Begins a change of a name, which could declare a lost file complete.
+     *
+     * @throws FsException EIO once, if this job or a related one has closed such a file
+     */
+    public void reportLostFile(Job job) {
+        boolean isLost = false;
+        for (Job loser : lostFiles.keySet()) {
+            isLost |=
+                    loser.isRelatedTo(job)
+                            && lostFiles.remove(loser) instanceof BooleanSupplier isUnreported
+                            && isUnreported.getAsBoolean();
+        }
+        FsException.require(!isLost, Errno.EIO, "an earlier write of this job was lost");
     }
 
     private void add(Job job, Loss loss) {
@@ -271,6 +298,7 @@ public final class Jobs {
         StoppedJob released = describe(job);
         FsException.require(belongsTo(job, uid, own), Errno.EPERM, "the job is another user's");
         lostData.forEach((each, losses) -> forget(losses, _ -> each.isWithin(job)));
+        lostFiles.keySet().removeIf(each -> each.isWithin(job));
         end(job, "user " + Integer.toUnsignedString(uid) + " has released it");
         return released;
     }
@@ -350,6 +378,13 @@ public final class Jobs {
     /** Forgets the jobs and processes that have ended. Called about every second, by one thread. */
     public void sweep() {
         table.sweep();
+        lostFiles
+                .entrySet()
+                .removeIf(
+                        lost ->
+                                !lost.getValue().getAsBoolean()
+                                        || (table.live(lost.getKey()) == null
+                                                && lost.getKey().parentId() == 0));
         for (Job job : lostData.keySet()) {
             lostData.computeIfPresent(
                     job,

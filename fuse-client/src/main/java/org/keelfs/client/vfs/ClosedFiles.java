@@ -16,7 +16,6 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Gatherers;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.base.BoundedMap;
 import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -30,6 +29,7 @@ import org.keelfs.client.data.FileData;
 import org.keelfs.client.inode.FileState;
 import org.keelfs.client.inode.FileStates;
 import org.keelfs.client.inode.WriteBacks;
+import org.keelfs.client.job.Jobs;
 import org.keelfs.client.namespace.Constructions;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.model.Attributes;
@@ -56,9 +56,6 @@ final class ClosedFiles {
 
     /** Maximum number of small files whose layouts are requested in one call. */
     private static final int TOGETHER_MAX = 512;
-
-    /** Jobs that are remembered in {@link #losses}. */
-    private static final int LOSSES_MAX = 1_024;
 
     /** One close(2) of a file, until its data is stored and its size is queued. */
     private static final class Closed {
@@ -106,6 +103,7 @@ final class ClosedFiles {
     private final MetadataCache cache;
     private final FileData data;
     private final FileStates states;
+    private final Jobs jobs;
     private final Executor waiters;
     private final WriteBacks writeBacks;
     private final Constructions constructions;
@@ -113,9 +111,6 @@ final class ClosedFiles {
 
     /** The part of {@link #unsaved} that no mark protects. */
     private final Map<InodeId, Closed> exposed = new ConcurrentHashMap<>();
-
-    /** For each job, a closed file whose data is lost for good. Guarded by itself. */
-    private final Map<Job, FileState> losses = BoundedMap.fifo(LOSSES_MAX);
 
     /**
      * The calls of {@link #storeSoon} that are pending, or were served within {@link #GATHER_MS}.
@@ -132,7 +127,9 @@ final class ClosedFiles {
             FileData data,
             FileStates states,
             WriteBacks writeBacks,
+            Jobs jobs,
             Executor waiters) {
+        this.jobs = jobs;
         this.writer = writer;
         this.deadlines = deadlines;
         this.cache = cache;
@@ -153,9 +150,7 @@ final class ClosedFiles {
         boolean isUnnamed =
                 cache.inode(inode) instanceof CachedInode known
                         && known.attributes().linkCount() == 0;
-        if (job.equals(Job.NONE)
-                || isUnnamed
-                || !(data.isDirty(inode) || state.hasPendingModification())) {
+        if (job.equals(Job.NONE) || isUnnamed || !isUnsaved(state)) {
             return;
         }
         Closed earlier = unsaved.get(inode);
@@ -169,6 +164,15 @@ final class ClosedFiles {
             exposed.put(inode, closed);
             storeSoon();
         }
+    }
+
+    private boolean isUnsaved(FileState state) {
+        return data.isDirty(state.inode) || state.hasPendingModification();
+    }
+
+    private void forget(Closed closed) {
+        unsaved.remove(closed.state.inode, closed);
+        exposed.remove(closed.state.inode, closed);
     }
 
     /** A file has lost its last name, so no other name depends on its data. */
@@ -236,7 +240,7 @@ final class ClosedFiles {
                     failure.errno(),
                     "a file that this job has closed is not stored: " + failure.getMessage());
         }
-        requireNoLoss(job);
+        jobs.reportLostFile(job);
     }
 
     /** Tries to store files, and waits for those of other jobs only until they have stalled. */
@@ -263,24 +267,6 @@ final class ClosedFiles {
         return files;
     }
 
-    private void requireNoLoss(Job job) {
-        FileState unreported = null;
-        synchronized (losses) {
-            for (Job each :
-                    losses.isEmpty()
-                            ? List.<Job>of()
-                            : losses.keySet().stream().filter(job::isRelatedTo).toList()) {
-                if (losses.remove(each) instanceof FileState state
-                        && state.errors.hasUnreported()) {
-                    unreported = state;
-                }
-            }
-        }
-        if (unreported != null) {
-            throw unreported.lostWrite(Errno.EIO);
-        }
-    }
-
     // ---- the end of constructions ----
 
     /**
@@ -288,6 +274,9 @@ final class ClosedFiles {
      * can use what fsync(2) has stored. The caller then sends the queue.
      */
     void onSync(Call call, InodeId inode) {
+        if (unsaved.get(inode) instanceof Closed closed && !isUnsaved(closed.state)) {
+            forget(closed);
+        }
         if (constructions.isEmpty()) {
             return;
         }
@@ -299,8 +288,8 @@ final class ClosedFiles {
             parent = seen.parent();
         }
         List<InodeId> ending =
-                Stream.of(inode, parent)
-                        .filter(each -> each != null && constructions.stop(each))
+                Stream.concat(Stream.of(inode), Stream.ofNullable(parent))
+                        .filter(constructions::stop)
                         .toList();
         var _ = awaitAttempts(call, unsavedIn(ending));
         clearMarks(ending);
@@ -437,15 +426,10 @@ final class ClosedFiles {
             failure = e.errno() == Errno.ESTALE ? null : e; // Nothing depends on a removed file.
         }
         if (state.errors.after(closed.errorsBefore) != null) {
-            synchronized (losses) {
-                closed.jobs.stream()
-                        .filter(Job::canBeStopped)
-                        .forEach(job -> losses.put(job, state));
-            }
+            closed.jobs.forEach(job -> jobs.onClosedFileLost(job, state.errors::hasUnreported));
         }
         if (failure == null) {
-            unsaved.remove(state.inode, closed);
-            exposed.remove(state.inode, closed);
+            forget(closed);
         }
         return Optional.ofNullable(failure);
     }

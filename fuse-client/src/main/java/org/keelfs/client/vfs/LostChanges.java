@@ -323,18 +323,19 @@ final class LostChanges implements ReplayTarget {
     }
 
     private void dropStalePages(FileState state) {
+        int errorsBefore = state.errors.count();
         state.beginStalePages();
-        kernel.blocking.execute(() -> invalidateStalePages(state));
+        kernel.blocking.execute(() -> invalidateStalePages(state, errorsBefore));
     }
 
     /**
      * Invalidates a file's pages. The kernel first writes back its dirty pages, which blocks until
      * the session has resumed.
      */
-    private void invalidateStalePages(FileState state) {
+    private void invalidateStalePages(FileState state, int errorsBefore) {
         try {
             kernel.cache.invalidateData(state.inode, 0, 0);
-            if (state.errors.hasUnreported()) {
+            if (state.errors.count() > errorsBefore) {
                 onConflict(state.inode, "its mapped pages are dropped");
             }
         } finally {

@@ -205,7 +205,7 @@ public final class Vfs implements FileSystem {
     private VfsParts parts(Pins pins, Executor waiters) {
         var closed =
                 new ClosedFiles(
-                        writer, leases.deadlines(), cache, data, states, writeBacks, waiters);
+                        writer, leases.deadlines(), cache, data, states, writeBacks, jobs, waiters);
         return new VfsParts(
                 leases, writer, cache, data, states, reader, access, pins, quotas, writers, closed,
                 waiters);

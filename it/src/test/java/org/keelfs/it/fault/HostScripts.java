@@ -39,8 +39,6 @@ says() { grep -q -- "$1" said || { cat said >&2; return 1; }; }
 logged() { cat $D/log/*.log | grep -c -- "$1" || true; }
 before=$(logged 'is suspended: '); suspensions() { echo $(($(logged 'is suspended: ') - before)); }
 git() { command git -c user.name=a -c user.email=a@example.org -c gc.auto=0 "$@"; }
-# Changes these directories so often that their mount queues its next changes in them.
-busy() { perl -e 'for $d (@ARGV) { for (1..6) { mkdir("$d/busy") && rmdir("$d/busy") or die $! } }' "$@"; sync "$@"; }
 # unsent '>>FILE' TEXT: writes, and keeps the file open until this shell ends. Each close(2) would begin
 # the write-back, also that of a copy of the descriptor, as in `echo >&7`. The mode is that of Perl.
 unsent() {
