@@ -75,6 +75,9 @@ final class AbsentHostScenesTest {
         try (var _ = disconnectLaptop(run)) {
             assertEquals(List.of("done", "part"), desktop.list("new"));
             assertFails(Errno.EBUSY, () -> desktop.read("new/part"));
+            // tar does not open an empty file, and would archive it without an error.
+            assertEquals(1, size("new/part"));
+            assertEquals(1, size("new/done"));
             InodeId directory = desktop.inode("new");
             InodeId file = desktop.inode("new/part");
             Name name = Name.of("part");
@@ -85,7 +88,9 @@ final class AbsentHostScenesTest {
             run.cluster().keelfs("snapshot create during");
         }
         assertEquals(TEXT, desktop.text("new/part"));
+        assertEquals(0, size("new/done"));
         assertFails(Errno.EIO, () -> desktop.read(".snapshots/during/new/part"));
+        assertEquals(1, size(".snapshots/during/new/part"));
     }
 
     @Scene("programs=0")
@@ -223,6 +228,10 @@ final class AbsentHostScenesTest {
         List<String> names = List.of("old/a", "old/b", "old/c");
         names.forEach(name -> laptop.open(name).close());
         names.forEach(laptop::remove);
+    }
+
+    private long size(String path) {
+        return desktop.process().stat(desktop.inode(path)).size();
     }
 
     private void prepare(Simulation run) {

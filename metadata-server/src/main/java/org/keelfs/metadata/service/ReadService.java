@@ -114,8 +114,14 @@ public final class ReadService {
             return row.attributes().withSize(row.attributes().size(), sectors);
         }
 
-        /** No mount needs the estimate of a file that cannot change. */
+        /**
+         * No mount needs the estimate of a file that cannot change. A barred file is never shown as
+         * empty, because a backup would not open it, and so miss the error.
+         */
         Attr encoded() {
+            if (barring != null && row.attributes().size() == 0) {
+                return AttributesCodec.encode(row.attributes().withSize(1, sectors), sectors);
+            }
             return AttributesCodec.encode(
                     row.id().isInSnapshot() ? attributes() : row.attributes(), sectors);
         }
