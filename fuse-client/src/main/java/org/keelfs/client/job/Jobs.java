@@ -45,9 +45,15 @@ public final class Jobs {
     /** No handle has this number. */
     private static final long LOST_COMMAND = 0;
 
+    /** No handle has this number either. */
+    private static final long KILLED_HOLDER = -1;
+
     /** The reasons for which one job is stopped. Guarded by the {@link Jobs}. */
     private static final class Stop {
         boolean lostCommand;
+
+        /** The holder of a lost lock was killed, so the other processes must not go on. */
+        boolean killedHolder;
 
         /** The open handles through which the job held the locks that it has lost. */
         final Set<Long> lockHandles = new LinkedHashSet<>();
@@ -219,7 +225,18 @@ public final class Jobs {
     }
 
     /**
-     * @param handle the handle whose locks the job has lost, or {@link #LOST_COMMAND}
+     * Keeps a job stopped until it ends, before the holder of its lost lock is killed. A worker of
+     * that process would otherwise go on without the lock.
+     */
+    public synchronized void beforeHolderIsKilled(Job job) {
+        if (stops.containsKey(job)) {
+            stop(job, KILLED_HOLDER);
+        }
+    }
+
+    /**
+     * @param handle the handle whose locks the job has lost, {@link #LOST_COMMAND} or {@link
+     *     #KILLED_HOLDER}
      */
     private synchronized void stop(Job job, long handle) {
         boolean isNew = !stops.containsKey(job);
@@ -227,6 +244,8 @@ public final class Jobs {
         record.add(new JobStop(job.id(), handle));
         if (handle == LOST_COMMAND) {
             stop.lostCommand = true;
+        } else if (handle == KILLED_HOLDER) {
+            stop.killedHolder = true;
         } else {
             stop.lockHandles.add(handle);
         }
@@ -272,7 +291,8 @@ public final class Jobs {
                         record.remove(new JobStop(job.id(), handle));
                         if (stop.lockHandles.remove(handle)
                                 && stop.lockHandles.isEmpty()
-                                && !stop.lostCommand) {
+                                && !stop.lostCommand
+                                && !stop.killedHolder) {
                             end(job, "it has closed the file of its lost lock");
                         }
                     });
@@ -372,6 +392,7 @@ public final class Jobs {
                 .lockHandles
                 .forEach(handle -> record.remove(new JobStop(job.id(), handle)));
         record.remove(new JobStop(job.id(), LOST_COMMAND));
+        record.remove(new JobStop(job.id(), KILLED_HOLDER));
         LOG.info("Job {} is no longer stopped: {}", job.id(), why);
     }
 

@@ -17,9 +17,9 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Implements the setting kill-on-lost-lock. A service that has lost its lock would live on with
- * EIO, so this kills its processes, which closes the lock's handle and ends the stop. Linux does
- * not show which descriptor has which handle, so the victims are the processes of the stopped job
- * that have the lock's file open. Confined to one thread.
+ * EIO, so this kills the holders of the lock. The rest of the job stays stopped. Linux does not
+ * show which descriptor has which handle, so the victims are the processes of the stopped job that
+ * have the lock's file open. Confined to one thread.
  */
 final class LostLockKiller {
     private static final Logger LOG = LoggerFactory.getLogger(LostLockKiller.class);
@@ -90,6 +90,7 @@ final class LostLockKiller {
     }
 
     private void kill(int process, LostHandle lost, BooleanSupplier isHolder) {
+        vfs.jobs().beforeHolderIsKilled(lost.job());
         try {
             if (processes.killIf(process, isHolder)) {
                 LOG.warn(

@@ -137,6 +137,19 @@ class JobsTest {
     }
 
     @Test
+    void aStopOutlastsTheKilledHolderOfItsLock() {
+        jobs.onLockLost(jobOf(SHELL), 7);
+        jobs.beforeHolderIsKilled(jobOf(SHELL));
+        jobs.onClosed(7);
+        assertFalse(mayChange(CHILD));
+        running.remove(SHELL);
+        running.remove(CHILD);
+        jobs.sweep();
+        jobs.sweep();
+        assertEquals(List.of(), jobs.stopped(0, OTHER_SHELL));
+    }
+
+    @Test
     void aStopForACommandOutlastsTheHandleOfALock() {
         jobs.onLockLost(jobOf(SHELL), 7);
         jobs.onCommandLost(jobOf(SHELL));
