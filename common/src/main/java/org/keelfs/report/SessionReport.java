@@ -126,7 +126,7 @@ public final class SessionReport {
     /** The alert for a suspended mount whose directories under construction keep others out. */
     private static Concern busy(MountStatus mount) {
         String text =
-                "busy: other hosts get EBUSY in %s, which %s was building when it became unreachable; if that host never returns: keelfs session evict %d"
+                "busy: other hosts last got EBUSY in %s, which %s was building when it became unreachable; if that host never returns: keelfs session evict %d"
                         .formatted(
                                 Printable.of(String.join(", ", mount.getBusyDirectoriesList())),
                                 name(mount),

@@ -3,7 +3,7 @@ package org.keelfs.metadata.session;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Set;
+import java.util.SequencedSet;
 import org.keelfs.metadata.monitor.ClockDifference;
 import org.keelfs.metrics.Latencies;
 import org.keelfs.schema.SessionRow;
@@ -27,7 +27,7 @@ public final class MountActivity {
     /** As in metadata.proto. */
     private static final int BUSY_DIRECTORIES_MAX = 3;
 
-    private final Set<String> busyDirectories = new LinkedHashSet<>();
+    private final SequencedSet<String> busyDirectories = new LinkedHashSet<>();
     private MountReport last;
     private final ClockDifference clock = new ClockDifference();
     private MountReport windowStart = MountReport.getDefaultInstance();
@@ -46,8 +46,9 @@ public final class MountActivity {
 
     /** Notes that another mount was refused in a directory that this suspended one is building. */
     void onBusy(String directory) {
-        if (busyDirectories.size() < BUSY_DIRECTORIES_MAX) {
-            busyDirectories.add(directory);
+        busyDirectories.addLast(directory);
+        if (busyDirectories.size() > BUSY_DIRECTORIES_MAX) {
+            busyDirectories.removeFirst();
         }
     }
 
