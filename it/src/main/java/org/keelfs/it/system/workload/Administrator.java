@@ -394,6 +394,7 @@ public final class Administrator {
      */
     public void restoreBackup(MountHost reader) {
         Backup last = Objects.requireNonNull(backup);
+        List<String> stores = storeIds();
         for (ServerHost server : cluster.servers()) {
             server.kill();
         }
@@ -402,6 +403,12 @@ public final class Administrator {
         cluster.servers().subList(1, cluster.servers().size()).clear();
         cluster.expectError("runs on an older copy of its database");
         cluster.servers().getFirst().start();
+        // The backup may know a store that was removed later, and fsck waits for it.
+        for (String id : storeIds()) {
+            if (!stores.contains(id)) {
+                cluster.require("node remove --force --id " + id);
+            }
+        }
         if (cluster.isPrivate()) {
             // The owner's device may have seen a newer key than the backup has.
             VirtualTime.sleep(S);
@@ -411,5 +418,10 @@ public final class Administrator {
         UserProcess process = reader.kernel().startProcess();
         volume.readFrozen(process, last.state.slot().path, last.state);
         process.exit();
+    }
+
+    private List<String> storeIds() {
+        String list = cluster.require("node list --json");
+        return LISTED_STORE.matcher(list).results().map(store -> store.group(1)).toList();
     }
 }
