@@ -22,18 +22,13 @@ public record UpgradeReport(String kind, List<String> names, List<String> waitin
 
     // The features of this release that need upgraded processes. A list may be empty.
     private static final List<String> WAITING_FOR_SERVERS =
-            List.of(
-                    "separate conflict detection for file contents and attributes",
-                    "shared lease modes",
-                    "locks that survive the crash of a mount",
-                    "the CSI driver");
+            List.of("write-back in new directories", "reports of stopped jobs");
     private static final List<String> WAITING_FOR_NODES = List.of();
-    private static final List<String> WAITING_FOR_MOUNTS =
-            List.of("shared lease modes", "restarts without an unmount");
+    private static final List<String> WAITING_FOR_MOUNTS = List.of("reports of stopped jobs");
 
     private static final String OLD_MOUNTS_WARNING =
-            " Warning: after its host was unreachable, a mount of release 0.2.0 can overwrite data"
-                    + " that other hosts have synced. Once its host is upgraded, unmount and mount again.";
+            " Warning: while its host is unreachable, a mount of release 0.3.0 can cause wrong"
+                    + " results on other hosts. Upgrade its host.";
 
     /** One report for each kind with old processes. Empty when the upgrade is finished. */
     public static List<UpgradeReport> of(StatusReply status) {

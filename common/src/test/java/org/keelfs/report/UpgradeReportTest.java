@@ -27,12 +27,12 @@ class UpgradeReportTest {
     @Test
     void onlyEarlierVersionsAreNamed() {
         status.setFormat(MetadataFormat.NEWEST);
-        for (String release : List.of(Release.VERSION, "0.2.0", "0.10.0", "", "nonsense")) {
+        for (String release : List.of(Release.VERSION, "0.3.0", "0.10.0", "", "nonsense")) {
             addMember("m" + release, release);
             status.addNodesBuilder().setName("n" + release).setRelease(release);
             status.addMountsBuilder().setHost("h" + release).setDirectory("/").setVersion(release);
         }
-        assertEquals(List.of(List.of("m0.2.0"), List.of("n0.2.0"), List.of("h0.2.0:/")), old());
+        assertEquals(List.of(List.of("m0.3.0"), List.of("n0.3.0"), List.of("h0.3.0:/")), old());
     }
 
     @Test
@@ -47,14 +47,14 @@ class UpgradeReportTest {
 
     @Test
     void featuresAreNamedOnlyWhereSomeWait() {
-        addMember("m1", "0.2.0");
-        status.addNodesBuilder().setName("n1").setRelease("0.2.0");
-        status.addMountsBuilder().setHost("h1").setDirectory("/mnt").setVersion("0.2.0");
+        addMember("m1", "0.3.0");
+        status.addNodesBuilder().setName("n1").setRelease("0.3.0");
+        status.addMountsBuilder().setHost("h1").setDirectory("/mnt").setVersion("0.3.0");
         assertEquals(
                 List.of(
-                        "not upgraded yet: metadata server m1. Features that wait: separate conflict detection for file contents and attributes, shared lease modes, locks that survive the crash of a mount, the CSI driver",
+                        "not upgraded yet: metadata server m1. Features that wait: write-back in new directories, reports of stopped jobs",
                         "not upgraded yet: storage node n1.",
-                        "not upgraded yet: mount h1:/mnt. Warning: after its host was unreachable, a mount of release 0.2.0 can overwrite data that other hosts have synced. Once its host is upgraded, unmount and mount again. Features that wait: shared lease modes, restarts without an unmount"),
+                        "not upgraded yet: mount h1:/mnt. Warning: while its host is unreachable, a mount of release 0.3.0 can cause wrong results on other hosts. Upgrade its host. Features that wait: reports of stopped jobs"),
                 UpgradeReport.of(status.build()).stream().map(UpgradeReport::summary).toList());
     }
 }

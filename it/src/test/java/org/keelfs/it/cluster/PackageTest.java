@@ -259,8 +259,7 @@ final class PackageTest {
             for i in 1 2 3; do echo "hostname: host$i" >>/etc/keelfs/node$i.yaml; done
             systemctl restart keelfs-node@{1,2,3}
             keelfs status --wait-nodes 3 --heard --timeout 60
-            # Release 0.2.0 has no such command, and believes the nodes.
-            for i in 1 2 3; do keelfs node accept --id $i || [ $? = 2 ]; done
+            for i in 1 2 3; do keelfs node accept --id $i; done
             mount -t keelfs main /data
             systemctl start keelfs-mount@srv
             chmod 777 /data
@@ -298,8 +297,8 @@ final class PackageTest {
             await sh -c 'keelfs status >/said'
             if [ "$older" != "$(keelfs --version)" ]; then
                 test "$(grep -c 'not upgraded yet' /said)" = 1
-                grep 'not upgraded yet: mounts .*/data.*/srv.*block device disk.*can overwrite data' /said
-                for point in /data /srv; do grep "$point was not restarted: it runs release 0.2.0.*unmount it" /installed; done
+                grep 'not upgraded yet: mount .*block device disk' /said
+                for point in /data /srv; do grep "restarted $point" /installed; done
             fi
             # The older mounts first need the code for packs and snapshots when their jars are gone.
             compare() { for file in $1/{,.snapshots/before/}{plain,packed}; do cmp /model $file; done; }
