@@ -77,7 +77,10 @@ public final class WriteBacks {
         this.states = states;
     }
 
-    /** Schedules the changes of this inode for background write-back. */
+    /**
+     * Schedules the changes of this inode for background write-back. A call must do so as soon as
+     * it has made a change, because it may still fail.
+     */
     public void note(InodeId inode) {
         pendingChanges.add(inode);
     }
@@ -495,6 +498,7 @@ public final class WriteBacks {
                             .getFirst()
                             .orThrow();
             file.onWrite(size, nowNs, false);
+            note(state.inode);
         }
         if (answered.get() instanceof Errno errno) {
             throw new FsException(

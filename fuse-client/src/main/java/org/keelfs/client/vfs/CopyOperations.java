@@ -228,7 +228,7 @@ final class CopyOperations {
                 }
                 break;
             }
-            writeBacks.note(range.target);
+
             copied += buffer.limit();
         }
         return copied;

@@ -602,6 +602,7 @@ final class FileOperations {
         }
         checkStillOwned(state, file);
         file.onWrite(end, clock.wallNs(), killSuidGid);
+        writeBacks.note(state.inode);
     }
 
     /**

@@ -644,7 +644,6 @@ public final class Vfs implements FileSystem {
                                 killSuidGid,
                                 fromPageCache));
         int count = source.limit() - start;
-        writeBacks.note(in(inode));
         if (at != offset && count > 0) {
             onMovedAppend(call, inode, handle);
         }

@@ -184,6 +184,19 @@ class InterruptedChangeTest {
         assertEquals(List.of(), vfs.finalFlush().unsaved());
     }
 
+    /** A size that stays pending would also keep the pin of a lock under which it was written. */
+    @Test
+    void theSizeOfAKilledSyncedWriteIsSentLater() throws InterruptedException {
+        Created made = vfs.create(CALL, InodeId.ROOT, NAME, 0644, OpenFlags.EXCLUSIVE);
+        InodeId file = made.entry().attributes().inode();
+        ByteBuffer bytes = ByteBuffer.allocate(10);
+
+        kill(() -> vfs.write(CALL, file, 0, 0, bytes, OpenFlags.DATA_SYNC, false, false));
+
+        await().atMost(5, TimeUnit.SECONDS)
+                .until(() -> closesDue(() -> server.attributes(file).size() == 10));
+    }
+
     /** A restarted server knows no lease before its reclaim, and so leaves none after a return. */
     @Test
     void anOpenFileIsPinnedIfAReturnLeavesLessThanAsked() {
