@@ -7,7 +7,6 @@ import org.keelfs.client.data.FileData;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.model.InodeId;
-import org.keelfs.namespace.CommandOutcome;
 
 /**
  * Creates and releases pins at the metadata server. A pin keeps an open file alive after its last
@@ -39,25 +38,25 @@ public record Pins(
             return;
         }
         try (NamespaceWriter.PendingChange _ = writer.change(inodes)) {
-            var outcomes = submitUnpins(inodes);
+            var outcomes =
+                    writer.submit(
+                            inodes.stream().map(inode -> writer.issuePin(inode, false)).toList());
             for (int i = 0; i < inodes.size(); i++) {
                 // A refusal means that the session has no pin there, so it needs no retry.
                 if (outcomes.get(i).errno() == null && outcomes.get(i).inode() == null) {
                     forgetGone(inodes.get(i));
-                } else if (access.tryLock(inodes.get(i)) instanceof FileState state) {
-                    state.close(); // Drops the state if it is idle now.
                 }
             }
+        } finally {
+            // An open(2) that waits for the unpin must find that its file is gone.
+            inodes.forEach(this::onUnpinned);
         }
     }
 
-    private List<CommandOutcome> submitUnpins(List<InodeId> inodes) {
-        try {
-            return writer.submit(
-                    inodes.stream().map(inode -> writer.issuePin(inode, false)).toList());
-        } finally {
-            inodes.forEach(
-                    inode -> Objects.requireNonNull(states.ifPresent(inode)).handles.onUnpinned());
+    private void onUnpinned(InodeId inode) {
+        Objects.requireNonNull(states.ifPresent(inode)).handles.onUnpinned();
+        if (access.tryLock(inode) instanceof FileState state) {
+            state.close(); // Drops the state if it is idle now.
         }
     }
 

@@ -87,8 +87,11 @@ public final class OneMountServer implements RpcCaller {
     }
 
     private GetInodeReply getInode(GetInodeRequest request) {
-        return GetInodeReply.newBuilder()
-                .setInode(AttributesCodec.encode(attributes(new InodeId(request.getInode()))))
+        var inode = new InodeId(request.getInode());
+        var reply = GetInodeReply.newBuilder();
+        return (knows(inode)
+                        ? reply.setInode(AttributesCodec.encode(attributes(inode)))
+                        : reply.setErrno(Errno.ESTALE.number()))
                 .build();
     }
 

@@ -2,6 +2,9 @@ package org.keelfs.client.vfs;
 
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertInstanceOf;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.google.protobuf.MessageLite;
@@ -9,12 +12,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.Created;
@@ -51,16 +56,23 @@ final class PinOrderTest {
     private final Map<PinCommand, Runnable> overtakers = new ConcurrentHashMap<>();
 
     /** A file that fills the nodes is not kept after its unlink, so its close unpins it. */
+    private volatile boolean fillsNodes = true;
+
+    private volatile Runnable beforeForgetting = () -> {};
+
     @AutoClose
-    private final OneMount mount =
-            new OneMount(
-                    this::call,
-                    OneMount.answering(
-                            (method, _) -> method.equals("failure") ? Errno.ENOSPC : null));
+    private final OneMount mount = new OneMount(this::call, OneMount.answering(this::answer));
 
     private final Vfs vfs = mount.vfs;
     private final Created made = vfs.create(CALL, InodeId.ROOT, NAME, 0644, OpenFlags.EXCLUSIVE);
     private final InodeId inode = made.entry().attributes().inode();
+
+    private Object answer(String method, Object[] arguments) {
+        if (method.equals("markDeleted")) {
+            beforeForgetting.run();
+        }
+        return method.equals("failure") && fillsNodes ? Errno.ENOSPC : null;
+    }
 
     private CompletableFuture<RpcReply> call(
             Rpc<?, ?> method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
@@ -145,9 +157,39 @@ final class PinOrderTest {
         awaitGone();
     }
 
+    /** The pin of the removal arrives first, so the unpin deletes the file. */
+    @Test
+    void anOpenThatWaitsForAnUnpinGetsNoDeletedFile() {
+        vfs.link(CALL, inode, InodeId.ROOT, OTHER);
+        vfs.unlink(CALL, InodeId.ROOT, OTHER);
+        var program =
+                new FutureTask<>(
+                        () -> {
+                            fillsNodes = false;
+                            vfs.unlink(CALL, InodeId.ROOT, NAME);
+                            return vfs.open(CALL, inode, OpenFlags.READ_ONLY);
+                        });
+        Thread thread = Thread.ofPlatform().unstarted(program);
+        Runnable letItRun = () -> await().until(() -> program.isDone() || isWaitingInOpen(thread));
+        overtakers.put(
+                new PinCommand(inode, false),
+                () -> {
+                    thread.start();
+                    letItRun.run();
+                });
+        beforeForgetting = letItRun;
+
+        close();
+
+        assertFalse(server.knows(inode));
+        Throwable failure = assertThrows(ExecutionException.class, program::get).getCause();
+        assertEquals(Errno.ESTALE, assertInstanceOf(FsException.class, failure).errno());
+    }
+
     private static boolean isWaitingInOpen(Thread thread) {
-        return Stream.of(thread.getStackTrace())
-                .anyMatch(frame -> frame.getMethodName().equals("awaitUnpinned"));
+        return thread.getState() == Thread.State.WAITING
+                && Stream.of(thread.getStackTrace())
+                        .anyMatch(frame -> frame.getMethodName().equals("awaitUnpinned"));
     }
 
     @Test
