@@ -42,24 +42,26 @@ import org.slf4j.LoggerFactory;
 public final class Jobs {
     private static final Logger LOG = LoggerFactory.getLogger(Jobs.class);
 
-    /** No handle has this number. */
+    /** The numbers of handles are positive. */
     private static final long LOST_COMMAND = 0;
 
-    /** No handle has this number either. */
+    /** The holder of a lost lock was killed, so the other processes must not go on. */
     private static final long KILLED_HOLDER = -1;
 
     /** The reasons for which one job is stopped. Guarded by the {@link Jobs}. */
     private static final class Stop {
-        boolean lostCommand;
+        /**
+         * The open handles through which the job held the locks that it has lost, and the causes
+         * that last until the job ends: {@link #LOST_COMMAND} and {@link #KILLED_HOLDER}.
+         */
+        final Set<Long> causes = new LinkedHashSet<>();
 
-        /** The holder of a lost lock was killed, so the other processes must not go on. */
-        boolean killedHolder;
-
-        /** The open handles through which the job held the locks that it has lost. */
-        final Set<Long> lockHandles = new LinkedHashSet<>();
+        List<Long> lockHandles() {
+            return causes.stream().filter(cause -> cause > 0).toList();
+        }
 
         String reason() {
-            return lostCommand
+            return causes.contains(LOST_COMMAND)
                     ? "it has lost a change of names or attributes"
                     : "it has lost a file lock";
         }
@@ -242,13 +244,7 @@ public final class Jobs {
         boolean isNew = !stops.containsKey(job);
         Stop stop = stops.computeIfAbsent(job, _ -> new Stop());
         record.add(new JobStop(job.id(), handle));
-        if (handle == LOST_COMMAND) {
-            stop.lostCommand = true;
-        } else if (handle == KILLED_HOLDER) {
-            stop.killedHolder = true;
-        } else {
-            stop.lockHandles.add(handle);
-        }
+        stop.causes.add(handle);
         job.setStopped(true);
         if (isNew) {
             LOG.error(
@@ -289,10 +285,7 @@ public final class Jobs {
             stops.forEach(
                     (job, stop) -> {
                         record.remove(new JobStop(job.id(), handle));
-                        if (stop.lockHandles.remove(handle)
-                                && stop.lockHandles.isEmpty()
-                                && !stop.lostCommand
-                                && !stop.killedHolder) {
+                        if (stop.causes.remove(handle) && stop.causes.isEmpty()) {
                             end(job, "it has closed the file of its lost lock");
                         }
                     });
@@ -362,7 +355,7 @@ public final class Jobs {
         return stops.entrySet().stream()
                 .flatMap(
                         stop ->
-                                stop.getValue().lockHandles.stream()
+                                stop.getValue().lockHandles().stream()
                                         .map(handle -> new LostHandle(stop.getKey(), handle)))
                 .toList();
     }
@@ -389,10 +382,8 @@ public final class Jobs {
         beforeStopEnds.accept(job);
         job.setStopped(false);
         Objects.requireNonNull(stops.remove(job))
-                .lockHandles
-                .forEach(handle -> record.remove(new JobStop(job.id(), handle)));
-        record.remove(new JobStop(job.id(), LOST_COMMAND));
-        record.remove(new JobStop(job.id(), KILLED_HOLDER));
+                .causes
+                .forEach(cause -> record.remove(new JobStop(job.id(), cause)));
         LOG.info("Job {} is no longer stopped: {}", job.id(), why);
     }
 
@@ -422,7 +413,7 @@ public final class Jobs {
         synchronized (this) {
             stops.forEach(
                     (job, stop) -> {
-                        if (stop.lockHandles.isEmpty() && table.live(job) == null) {
+                        if (stop.lockHandles().isEmpty() && table.live(job) == null) {
                             end(job, "it has ended");
                         }
                     });
