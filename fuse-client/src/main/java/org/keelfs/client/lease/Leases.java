@@ -316,12 +316,24 @@ public final class Leases {
                                             .build(),
                             reply -> onAcquired(reply, needed.get(), options, learn, use));
             if (answer.getErrno() != 0) {
-                throw new FsException(Errno.of(answer.getErrno()), inode + ": no lease");
+                throw refusal(inode, Errno.of(answer.getErrno()));
             }
             return use.take();
         } finally {
             endAcquiring(entry);
         }
+    }
+
+    private static FsException refusal(InodeId inode, Errno errno) {
+        return new FsException(
+                errno,
+                switch (errno) {
+                    case EBUSY ->
+                            "an unreachable host was building its directory (see keelfs status)";
+                    case EIO ->
+                            "at the time of the snapshot, an unreachable host was building its directory";
+                    default -> inode + ": no lease";
+                });
     }
 
     private static void endAcquiring(LeaseEntry entry) {

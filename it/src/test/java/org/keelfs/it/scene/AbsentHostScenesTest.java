@@ -91,6 +91,10 @@ final class AbsentHostScenesTest {
         assertEquals(0, size("new/done"));
         assertFails(Errno.EIO, () -> desktop.read(".snapshots/during/new/part"));
         assertEquals(1, size(".snapshots/during/new/part"));
+        String error =
+                assertThrows(FailedCall.class, () -> desktop.read(".snapshots/during/new/done"))
+                        .getMessage();
+        assertTrue(error.contains("an unreachable host was building its directory"), error);
     }
 
     @Scene("programs=0")
