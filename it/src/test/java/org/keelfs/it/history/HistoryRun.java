@@ -77,7 +77,7 @@ public final class HistoryRun implements AutoCloseable {
                         setfattr -n user.value -v 0x0000000000000000 attributes
                         touch -d @1000000000 attributes; chmod 0 attributes
                         for i in $(seq 0 10); do truncate -s 16384 lock$i; done
-                        sync .
+                        sync . d0 d1
                         """
                                 .formatted(directory, directory),
                         SHELL)
