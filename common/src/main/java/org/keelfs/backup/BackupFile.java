@@ -46,6 +46,14 @@ public final class BackupFile {
     public static final String MEMBERS = "members";
 
     /**
+     * The format of the archive, as text in its first entry. An archive without that entry has
+     * format 1. The lines around the archive and its encryption are the same in all formats.
+     */
+    private static final int FORMAT = 1;
+
+    private static final String FORMAT_ENTRY = "format";
+
+    /**
      * The permitted entry names. None of them can escape the directory into which the archive is
      * unpacked.
      */
@@ -78,6 +86,8 @@ public final class BackupFile {
         try (var zip = new ZipOutputStream(key == null ? summed : key.encrypting(summed))) {
             // The database has compressed its files already, with LZ4.
             zip.setLevel(Deflater.BEST_SPEED);
+            zip.putNextEntry(new ZipEntry(FORMAT_ENTRY));
+            zip.write((FORMAT + "\n").getBytes(StandardCharsets.US_ASCII));
             var buffer = new byte[BUFFER_BYTES];
             long readBytes = 0;
             for (Path file : FileTrees.list(directory)) {
@@ -141,6 +151,27 @@ public final class BackupFile {
             in.transferTo(OutputStream.nullOutputStream());
         } catch (IOException e) {
             throw new IOException(file + " was changed after it was encrypted", e);
+        }
+    }
+
+    /**
+     * Refuses a verified backup that a newer release has written.
+     *
+     * @param key null if the backup is not encrypted
+     */
+    public static void requireKnownFormat(Path file, @Nullable BackupKey key) throws IOException {
+        try (var zip = new ZipInputStream(archive(file, key))) {
+            if (zip.getNextEntry() instanceof ZipEntry first
+                    && first.getName().equals(FORMAT_ENTRY)) {
+                int format =
+                        Integer.parseInt(
+                                new String(zip.readNBytes(9), StandardCharsets.US_ASCII).strip());
+                if (format > FORMAT) {
+                    throw new IOException(
+                            "%s has the backup format %d, and this program reads only up to %d: use the release of Keelfs that wrote it"
+                                    .formatted(file, format, FORMAT));
+                }
+            }
         }
     }
 

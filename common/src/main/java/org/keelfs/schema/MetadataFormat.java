@@ -1,16 +1,21 @@
 package org.keelfs.schema;
 
+import org.keelfs.base.KnownRelease;
+
 /**
  * The format of the metadata, which decides what rows the leader may write. An older server would
  * misread the rows of a later format, so the format is raised only when all metadata servers can
  * read it (docs/design/releases.md).
  */
 public final class MetadataFormat {
-    /** The format of release 0.2.0. A new store begins with it too. */
-    public static final int PREVIOUS = 12;
+    /**
+     * The format whose rows a leader may write at once, because every server that it talks to reads
+     * them. A store gets at least this number when it is opened.
+     */
+    public static final int PREVIOUS = KnownRelease.PREVIOUS.metadataFormat();
 
     /** The format of this release. */
-    public static final int NEWEST = 14;
+    public static final int NEWEST = KnownRelease.CURRENT.metadataFormat();
 
     private MetadataFormat() {}
 

@@ -1,13 +1,17 @@
 package org.keelfs.backup;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Random;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipOutputStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.crypto.BackupKey;
@@ -49,5 +53,27 @@ final class BackupFileTest {
                         + good.substring(third, third + SEGMENT)
                         + good.substring(second, third)
                         + good.substring(third + SEGMENT));
+    }
+
+    @Test
+    void aBackupOfALaterFormatIsRefused() throws IOException {
+        Path file = directory.resolve("backup");
+        try (var out = Files.newOutputStream(file)) {
+            BackupFile.pack(Files.createDirectory(directory.resolve("source")), null, out, _ -> {});
+        }
+        BackupFile.requireKnownFormat(file, null);
+        BackupFile.unpack(file, null, directory);
+        assertEquals("1\n", Files.readString(directory.resolve("format")));
+
+        try (var zip = new ZipOutputStream(Files.newOutputStream(file))) {
+            zip.putNextEntry(new ZipEntry("format"));
+            zip.write('2');
+        }
+        String line =
+                assertThrows(IOException.class, () -> BackupFile.requireKnownFormat(file, null))
+                        .getMessage();
+        assertTrue(
+                line.contains("has the backup format 2, and this program reads only up to 1"),
+                line);
     }
 }

@@ -62,6 +62,7 @@ public final class BackupKeyOption {
                         backup
                                 + " is not encrypted, so anybody could have written it: add --unencrypted if you trust it");
             }
+            BackupFile.requireKnownFormat(backup, null);
             return null;
         }
         BackupKey key = read(paths);
@@ -76,6 +77,7 @@ public final class BackupKeyOption {
                                     key == null ? "is missing" : "has " + key.id()));
         }
         BackupFile.authenticate(backup, key);
+        BackupFile.requireKnownFormat(backup, key);
         return key;
     }
 

@@ -4,6 +4,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -32,6 +34,11 @@ final class ExportHeader {
 
     private static final String PREFIX = "keelfs ";
 
+    /** The format of the stream. One that does not name its format has format 1. */
+    private static final int FORMAT = 1;
+
+    private static final Pattern FORMAT_COMMENT = Pattern.compile(PREFIX + "format ([0-9]{1,9})");
+
     private final List<OldName> oldNames = new ArrayList<>();
     private final Set<EntryPath> unreadable = new TreeSet<>();
     private @Nullable String snapshot;
@@ -45,6 +52,11 @@ final class ExportHeader {
      * @param to the path in the newer snapshot, or null if the entry was removed
      */
     record OldName(EntryPath from, boolean isDirectory, @Nullable EntryPath to) {}
+
+    /** The first comment of an export, which has a global header to itself. */
+    static String format() {
+        return PREFIX + "format " + FORMAT;
+    }
 
     /**
      * @param snapshot must be a single word, as must {@code since}
@@ -89,12 +101,20 @@ final class ExportHeader {
      * export and a line is malformed.
      */
     void onComment(String comment) {
-        if (begins(comment) || (snapshot != null && comment.startsWith(PREFIX))) {
+        Matcher format = FORMAT_COMMENT.matcher(comment);
+        if (format.matches()) {
+            if (Integer.parseInt(format.group(1)) > FORMAT) {
+                throw new TransferException(
+                        Errno.EINVAL,
+                        "the stream has the export format %s, and this program reads only up to %d: import it with the release of Keelfs that wrote it"
+                                .formatted(format.group(1), FORMAT));
+            }
+        } else if (begins(comment) || (snapshot != null && comment.startsWith(PREFIX))) {
             comment.lines().forEach(this::onLine);
         }
     }
 
-    /** Whether this is the first comment of an export. */
+    /** Whether this is the comment of an export that names its snapshot. */
     static boolean begins(String comment) {
         return comment.startsWith(PREFIX + "snapshot ");
     }
@@ -118,9 +138,7 @@ final class ExportHeader {
                     oldNames.add(
                             new OldName(
                                     path(words[3]), words[2].equals("directory"), path(words[4])));
-            default ->
-                    throw new IllegalArgumentException(
-                            "an unknown line; a newer Keelfs may have written it");
+            default -> throw new IllegalArgumentException("an unknown line");
         }
     }
 

@@ -122,6 +122,7 @@ public final class SnapshotExport {
     private void write(OutputStream out, List<String> header, Entries entries) throws IOException {
         var tar = new TarWriter(out);
         try (var writer = new ExportWriter(tree, tar, report, workers.get())) {
+            tar.writeComments(List.of(ExportHeader.format()));
             tar.writeComments(header);
             entries.addTo(writer);
             writer.drain();

@@ -27,6 +27,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.keelfs.backup.BackupFile;
+import org.keelfs.base.KnownRelease;
+import org.keelfs.base.Release;
 import org.keelfs.buffer.BufferPool;
 import org.keelfs.cli.session.AdminConfig;
 import org.keelfs.client.mount.MountConfig;
@@ -80,15 +82,21 @@ final class KeptStoresTest {
     @Parameter Path archive;
     @TempDir Path kept;
 
-    /** One archive for each release. */
-    static List<Path> archives() throws IOException {
-        try (var all =
-                Files.list(
-                        Path.of(
-                                System.getProperty("keelfs.root", "."),
-                                "it/src/test/resources/stores"))) {
-            return all.map(Path::toAbsolutePath).sorted().toList();
-        }
+    /** The archives with three metadata servers. */
+    static List<Path> archives() {
+        return archives(".tar.xz");
+    }
+
+    /** One archive for each release that has been made, whether or not the file exists. */
+    static List<Path> archives(String ending) {
+        Path directory =
+                Path.of(System.getProperty("keelfs.root", "."), "it/src/test/resources/stores")
+                        .toAbsolutePath();
+        return KnownRelease.ALL.stream()
+                .map(KnownRelease::version)
+                .filter(version -> !Release.isOlder(Release.VERSION, version))
+                .map(version -> directory.resolve(version + ending))
+                .toList();
     }
 
     @BeforeEach
@@ -107,10 +115,19 @@ final class KeptStoresTest {
 
     @Test
     void theBackupHasAllRows(@TempDir Path unpacked) throws IOException {
-        var key = new BackupKey(bytes(Files.readString(kept.resolve("secret/backup.key")).strip()));
+        BackupKey key =
+                isOfFirstRelease()
+                        ? null
+                        : new BackupKey(
+                                bytes(Files.readString(kept.resolve("secret/backup.key")).strip()));
         BackupFile.verify(kept.resolve("backup.zip"));
         BackupFile.unpack(kept.resolve("backup.zip"), key, unpacked);
         assertRows(unpacked.resolve(BackupFile.STORE));
+    }
+
+    /** Its backups have neither a key nor a hold. */
+    private boolean isOfFirstRelease() {
+        return archive.endsWith("0.1.0.tar.xz");
     }
 
     private void assertRows(Path directory) {
@@ -122,7 +139,7 @@ final class KeptStoresTest {
             assertPeople(tables);
             // A backup holds its chunks with a hidden snapshot.
             assertEquals(
-                    1,
+                    isOfFirstRelease() ? 0 : 1,
                     tables.snapshots().of(volume(tables, "main").id()).stream()
                             .filter(SnapshotRow::isHeld)
                             .count());

@@ -127,7 +127,7 @@ public final class RocksStore implements Applier.Target, AutoCloseable {
         try {
             StoreFormat.check(directory);
             checkHistory(directory);
-            StoreFormat.maybeCreate(directory);
+            StoreFormat.beforeOpening(directory);
             db = RocksDB.open(options, directory.toString(), descriptors, handles);
         } catch (RocksDBException e) {
             closeOwned();
@@ -353,11 +353,11 @@ public final class RocksStore implements Applier.Target, AutoCloseable {
 
     /**
      * Writes the format file before the rows, so that an older release never opens them. The number
-     * comes from the row, because a leader of the last release raises the format only to its own.
+     * comes from the row, because the log may be that of an earlier release.
      */
     private void raiseFormat(int format) {
         try {
-            StoreFormat.write(home, format);
+            StoreFormat.write(home, Math.max(MetadataFormat.PREVIOUS, format));
         } catch (IOException e) {
             throw new StoreException("cannot write to the metadata store", e);
         }

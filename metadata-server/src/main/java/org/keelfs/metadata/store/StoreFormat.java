@@ -4,9 +4,8 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
-import java.util.stream.IntStream;
 import org.keelfs.base.AtomicFile;
+import org.keelfs.base.KnownRelease;
 import org.keelfs.schema.MetadataFormat;
 
 /**
@@ -14,11 +13,6 @@ import org.keelfs.schema.MetadataFormat;
  * synced before the database is created, and is checked before the database is opened.
  */
 final class StoreFormat {
-    private static final List<String> KNOWN =
-            IntStream.rangeClosed(MetadataFormat.PREVIOUS, MetadataFormat.NEWEST)
-                    .mapToObj(Integer::toString)
-                    .toList();
-
     private static final String NAME = "format";
 
     /** RocksDB has this file in every database. */
@@ -30,40 +24,39 @@ final class StoreFormat {
         return Files.exists(directory.resolve(DATABASE));
     }
 
-    /** Refuses a database of another format. Changes nothing. */
+    /** Refuses a database of an unknown format. Changes nothing. */
     static void check(Path directory) throws IOException {
-        if (!hasDatabase(directory)) {
-            return;
-        }
-        Path file = directory.resolve(NAME);
-        String found =
-                Files.exists(file)
-                        ? Files.readString(file, StandardCharsets.ISO_8859_1).strip()
-                        : "";
-        if (!KNOWN.contains(found)) {
-            throw new StoreException(
-                    "the metadata store in "
-                            + directory
-                            + (found.matches("[0-9]{1,9}")
-                                    ? " has format " + found
-                                    : " has no format number")
-                            + ", and this program reads only the formats "
-                            + MetadataFormat.PREVIOUS
-                            + " to "
-                            + MetadataFormat.NEWEST
-                            + (found.equals(Integer.toString(MetadataFormat.PREVIOUS - 1))
-                                    ? ": run release 0.2.0 on all metadata servers first"
-                                    : ": use the build of Keelfs that wrote the store"));
+        if (hasDatabase(directory)) {
+            int _ = read(directory);
         }
     }
 
-    /** Writes the file if the directory has no database yet. */
-    static void maybeCreate(Path directory) throws IOException {
-        if (hasDatabase(directory)) {
-            return;
+    private static int read(Path directory) throws IOException {
+        Path file = directory.resolve(NAME);
+        String text =
+                Files.exists(file)
+                        ? Files.readString(file, StandardCharsets.ISO_8859_1).strip()
+                        : "";
+        int format = text.matches("[0-9]{1,9}") ? Integer.parseInt(text) : 0;
+        int oldest = KnownRelease.FIRST.metadataFormat();
+        if (format < oldest || format > MetadataFormat.NEWEST) {
+            throw new StoreException(
+                    "the metadata store in %s has %s, and this program reads only the formats %d to %d: use the build of Keelfs that wrote the store"
+                            .formatted(
+                                    directory,
+                                    format == 0 ? "no format number" : "format " + format,
+                                    oldest,
+                                    MetadataFormat.NEWEST));
         }
-        Files.createDirectories(directory);
-        write(directory, MetadataFormat.PREVIOUS);
+        return format;
+    }
+
+    /** Keeps the releases out that would misread the rows which this one writes at once. */
+    static void beforeOpening(Path directory) throws IOException {
+        if (!hasDatabase(directory) || read(directory) < MetadataFormat.PREVIOUS) {
+            Files.createDirectories(directory);
+            write(directory, MetadataFormat.PREVIOUS);
+        }
     }
 
     static void write(Path directory, int format) throws IOException {

@@ -10,8 +10,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Upgrades the metadata to the newest format, which allows rows of that format. This cannot be
- * undone.
+ * Upgrades the metadata from any earlier format to the newest, which allows rows of that format. No
+ * row needs converting, because each format has only added fields. This cannot be undone.
  */
 public record RaiseFormatTransaction() implements Transaction<Boolean> {
     private static final Logger LOG = LoggerFactory.getLogger(RaiseFormatTransaction.class);

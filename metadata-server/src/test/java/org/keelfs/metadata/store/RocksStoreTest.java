@@ -69,35 +69,36 @@ class RocksStoreTest {
         assertRefused("has format 2");
         Files.writeString(format, "99\n");
         assertRefused("has format 99");
-        Files.writeString(format, "11\n");
-        assertRefused("has format 11", "run release 0.2.0 on all metadata servers first");
+
         Files.delete(format);
         assertRefused("has no format number");
     }
 
     @Test
-    void onlyTheSwitchLocksTheLastReleaseOut() throws IOException {
+    void openingLocksOutAllButTheLastReleaseAndTheSwitchThatOneToo() throws IOException {
+        RocksStore.open(directory, StoreBudget.SMALL).close();
+        Files.writeString(directory.resolve("format"), "11\n");
         try (RocksStore store = RocksStore.open(directory, StoreBudget.SMALL)) {
-            assertEquals("12\n", Files.readString(directory.resolve("format")));
+            assertEquals("13\n", Files.readString(directory.resolve("format")));
             var _ = store.change(new RaiseFormatTransaction()::apply);
             assertEquals("14\n", Files.readString(directory.resolve("format")));
         }
     }
 
-    /** A leader of 0.2.0 raises the format to 12, and its servers must still read our copies. */
+    /** The log of 0.2.0 raises the format to 12. Servers of 0.3.0 must still read our copies. */
     @Test
     void theStoreAndItsCheckpointsKeepTheFormatOfTheLastRelease(@TempDir Path copies)
             throws IOException {
         try (RocksStore store = RocksStore.open(directory, StoreBudget.SMALL)) {
-            assertEquals("12\n", formatOfCheckpoint(store, copies.resolve("first")));
+            assertEquals("13\n", formatOfCheckpoint(store, copies.resolve("first")));
             var _ =
                     store.change(
                             tables -> {
                                 tables.putCounter(Counter.FORMAT, 12);
                                 return true;
                             });
-            assertEquals("12\n", Files.readString(directory.resolve("format")));
-            assertEquals("12\n", formatOfCheckpoint(store, copies.resolve("second")));
+            assertEquals("13\n", Files.readString(directory.resolve("format")));
+            assertEquals("13\n", formatOfCheckpoint(store, copies.resolve("second")));
         }
         try (RocksStore store = RocksStore.open(directory, StoreBudget.SMALL)) {
             assertEquals(false, store.read(MetadataFormat::isNewest));
@@ -114,10 +115,6 @@ class RocksStoreTest {
     }
 
     private void assertRefused(String reason) throws IOException {
-        assertRefused(reason, "use the build of Keelfs that wrote the store");
-    }
-
-    private void assertRefused(String reason, String remedy) throws IOException {
         List<Path> before = files();
         var refusal =
                 assertThrows(
@@ -128,8 +125,7 @@ class RocksStoreTest {
                         + directory
                         + " "
                         + reason
-                        + ", and this program reads only the formats 12 to 14: "
-                        + remedy,
+                        + ", and this program reads only the formats 11 to 14: use the build of Keelfs that wrote the store",
                 refusal.getMessage());
         assertEquals(before, files());
     }

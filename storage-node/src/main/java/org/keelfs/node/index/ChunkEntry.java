@@ -361,6 +361,7 @@ final class ChunkEntry {
             entry.staging(in.getLong()).decode(in);
         }
 
+        entry.forEachMap(map -> entry.dirty |= map.hasDirtyPages());
         if (in.hasRemaining()) {
             entry.pack = new PackName(in.getLong(), new Digest(in.getLong(), in.getLong()));
         }

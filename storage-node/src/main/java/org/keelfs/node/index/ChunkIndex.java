@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.LongConsumer;
 import java.util.stream.LongStream;
@@ -30,6 +31,8 @@ import org.keelfs.register.ReplicaState;
 import org.keelfs.register.ReplicaTable;
 import org.keelfs.register.StampRun;
 import org.keelfs.register.ValueRun;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The state of every chunk on this node, and the locations of its sectors in the log. {@link
@@ -42,6 +45,7 @@ import org.keelfs.register.ValueRun;
  * chunk's records are applied in log order.
  */
 public final class ChunkIndex implements SectorIndex, ReplicaTable {
+    private static final Logger LOG = LoggerFactory.getLogger(ChunkIndex.class);
 
     /* A checkpoint notes the log's end P and then visits each stripe. It encodes the changed
      * entries under the stripe's lock, and writes them when the log is durable up to the last of
@@ -116,12 +120,18 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
 
     @Override
     public void load(LiveBytes live) {
-
         this.live = live;
+        var converted = new AtomicLong();
         file.forEach(
                 (bytes, chunk) -> {
                     var entry = ChunkEntry.decode(file, chunk, bytes);
-
+                    if (entry.dirty) {
+                        file.write(
+                                entry.takeChanges()); // A long map of format 8 has got its pages.
+                        if (converted.getAndIncrement() == 0) {
+                            LOG.info("Converting the index of format 8");
+                        }
+                    }
                     entry.countLive(live);
                     families.onLoaded(entry);
                     noteDamage(entry);

@@ -250,10 +250,7 @@ final class PagedRuns {
         }
     }
 
-    /**
-     * Fills a new map. A long map may have no pages yet, if release 0.2.0 was stopped while it
-     * converted an older index. It gets them at its next write.
-     */
+    /** Fills a new map. A long map of format 8 gets its pages, which are all dirty. */
     void decode(ByteBuffer in) {
         if (in.mark().getInt() == PAGED) {
             pages = new RunMap[Long.SIZE];
@@ -262,7 +259,12 @@ final class PagedRuns {
         } else {
             pages[0] = RunMap.decode(in.reset());
             damagedSectors = peek(0).damagedSectors();
+            splitIfLong();
         }
+    }
+
+    boolean hasDirtyPages() {
+        return dirty != 0;
     }
 
     void invariants() {

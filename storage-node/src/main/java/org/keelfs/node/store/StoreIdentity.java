@@ -7,6 +7,7 @@ import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.zip.CRC32C;
+import org.keelfs.base.KnownRelease;
 import org.keelfs.register.NonVoting;
 import org.keelfs.wire.MessageLimits;
 
@@ -62,11 +63,8 @@ public record StoreIdentity(
     private static final int BYTES_MIN = 96;
     private static final int MAGIC = 0x44494c4b;
 
-    /**
-     * Raise this number with every change of this file, of the log or of the index, and go on
-     * reading the older format (docs/design/releases.md).
-     */
-    private static final int FORMAT = 9;
+    /** Covers this file, the log and the index. Older formats stay readable. */
+    private static final int FORMAT = KnownRelease.CURRENT.nodeFormat();
 
     private static final int RANDOM_BYTES = 16;
     private static final long NO_END = -1;
@@ -191,15 +189,11 @@ public record StoreIdentity(
             throw damaged();
         }
         int format = in.getInt();
-        if (format != FORMAT) {
+        int oldest = KnownRelease.FIRST.nodeFormat();
+        if (format < oldest || format > FORMAT) {
             throw new IOException(
-                    "the store has format "
-                            + format
-                            + ", and this program reads only format "
-                            + FORMAT
-                            + (format == FORMAT - 1
-                                    ? ": run release 0.2.0 on it first"
-                                    : ": use the build of Keelfs that wrote the store"));
+                    "the store has format %d, and this program reads only the formats %d to %d: use the build of Keelfs that wrote the store"
+                            .formatted(format, oldest, FORMAT));
         }
         boolean logDamaged = in.getInt() != 0;
         byte[] identity = new byte[RANDOM_BYTES];

@@ -118,15 +118,14 @@ class PagedRunsTest {
     }
 
     @Test
-    void aLongMapWithoutPagesGetsThemAndAWriteThenTouchesOne() throws IOException {
+    void aLongMapOfFormat8GetsPagesAndAWriteThenTouchesOne() throws IOException {
         for (int sector = 0; sector < ALL.end(); sector++) {
             model.put(run(sector, 1, sector + 1L, false), 0, (_, _) -> {});
         }
         try (var file = new IndexFile(directory, 1 << 20)) {
             var old = new PagedRuns(file, 1, 0);
             old.decode(encoded(model));
-            check(old);
-            old.put(run(0, 1, 1, false), 0, paged);
+
             PagedRuns runs = reloaded(file, old);
             check(runs);
             runs.put(run(5_000, 1, 20_000, false), 0, paged);

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.keelfs.buffer.BufferPool;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.SectorRun;
@@ -486,12 +486,8 @@ class SectorStoreTest {
     }
 
     @ParameterizedTest
-    @CsvSource({
-        "7, use the build of Keelfs that wrote the store",
-        "8, run release 0.2.0 on it first",
-        "10, use the build of Keelfs that wrote the store"
-    })
-    void aStoreOfAnotherFormatIsRefusedAndStaysAsItIs(int format, String remedy) throws Exception {
+    @ValueSource(ints = {7, 10})
+    void aStoreOfAnotherFormatIsRefusedAndStaysAsItIs(int format) throws Exception {
         var files = new MemoryFiles();
         var history = new ArrayList<Logged>();
         try (var life = new Life(files, history)) {
@@ -509,8 +505,7 @@ class SectorStoreTest {
         assertEquals(
                 "the store has format "
                         + format
-                        + ", and this program reads only format 9: "
-                        + remedy,
+                        + ", and this program reads only the formats 8 to 9: use the build of Keelfs that wrote the store",
                 refusal.getMessage());
         assertArrayEquals(other, files.bytes("identity"));
     }
