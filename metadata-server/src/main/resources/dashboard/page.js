@@ -110,9 +110,7 @@ function showFigures(view) {
   const { totalBytes, freeBytes, usedBytes, storedBytes } = view.cluster.space;
   $('space').textContent = `${bytes(freeBytes)} free of ${bytes(totalBytes)}`;
   $('space-used').value = totalBytes ? usedBytes / totalBytes : 0;
-  $('stored').textContent = storedBytes === null ? `Keelfs and other data take ${bytes(usedBytes)}`
-    : `Keelfs stores ${bytes(storedBytes)}, counting all replicas`;
-  $('other').hidden = storedBytes === null;
+  $('stored').textContent = `Keelfs stores ${bytes(storedBytes)}, counting all replicas`;
   $('other').textContent = `Other data and overhead take ${bytes(Math.max(0, usedBytes - storedBytes))}`;
   $('full').textContent = view.daysLeft === null ? 'No forecast: usage is not growing, or the history is too short' : `Full in about ${days(view.daysLeft)}`;
   const { packs, inodes, chunks, leases, deletedChunksWaiting } = view.cluster;

@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.StringJoiner;
 import org.keelfs.base.Plural;
+import org.keelfs.base.Release;
 import org.keelfs.base.StallWatch;
 import org.keelfs.model.NodeId;
 import org.keelfs.wire.proto.MetadataProto.MemberStatus;
@@ -466,12 +467,15 @@ public record ClusterHealth(StatusReply status) {
         String mount = node.getCutOffMount().isEmpty() ? "a mount" : node.getCutOffMount();
         String from = mounts > 1 ? "%s and %d more".formatted(mount, mounts - 1) : mount;
         String text =
-                "%s cannot be reached at %s:%d from %s: check the firewall, the address and the log of the node"
+                "%s cannot be reached at %s:%d from %s: %scheck the firewall, the address and the log of the node"
                         .formatted(
                                 name,
                                 node.getHost(),
                                 node.getPort(),
-                                node.getUnreachable() ? "the metadata server" : from);
+                                node.getUnreachable() ? "the metadata server" : from,
+                                !node.getUnreachable() && Release.isOlder(node.getRelease())
+                                        ? "upgrade the node, because upgraded clients refuse it; or "
+                                        : "");
         all.add(new Concern("port:" + node.getNode(), text, Duration.ofMinutes(1)));
     }
 

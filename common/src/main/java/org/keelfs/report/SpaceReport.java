@@ -3,7 +3,6 @@ package org.keelfs.report;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 import org.keelfs.wire.proto.MetadataProto.NodeStatus;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 
@@ -15,11 +14,9 @@ import org.keelfs.wire.proto.MetadataProto.StatusReply;
  * @param totalBytes the sum of the used and the free bytes
  * @param freeBytes what new chunks can take, counting every replica
  * @param usedBytes everything that occupies the disks, including other programs' files and reserves
- * @param storedBytes the part of the used bytes that holds replicas and fragments; null if a node
- *     does not report it, as in release 0.2.0
+ * @param storedBytes the part of the used bytes that holds replicas and fragments
  */
-public record SpaceReport(
-        long totalBytes, long freeBytes, long usedBytes, @Nullable Long storedBytes) {
+public record SpaceReport(long totalBytes, long freeBytes, long usedBytes, long storedBytes) {
     /** Sums up the nodes' last reports. */
     public static SpaceReport of(StatusReply status) {
         List<NodeStatus> nodes =
@@ -36,9 +33,7 @@ public record SpaceReport(
                 used + free,
                 free,
                 used,
-                nodes.stream().allMatch(NodeStatus::hasStoredBytes)
-                        ? nodes.stream().mapToLong(NodeStatus::getStoredBytes).sum()
-                        : null);
+                nodes.stream().mapToLong(NodeStatus::getStoredBytes).sum());
     }
 
     /**

@@ -14,28 +14,19 @@ import org.keelfs.wire.proto.MetadataProto.StatusReply;
  *
  * @param kind metadata-server, storage-node or mount
  * @param names names of the processes; for mounts, only those that the status lists
- * @param waiting the features, if any, that are unavailable until these processes are upgraded
- * @param summary a one-line summary of the other fields
+ * @param summary a one-line summary of the other fields, with the next step
  */
-public record UpgradeReport(String kind, List<String> names, List<String> waiting, String summary) {
+public record UpgradeReport(String kind, List<String> names, String summary) {
     private static final int NAMES_MAX = 5;
 
-    // The features of this release that need upgraded processes. A list may be empty.
-    private static final List<String> WAITING_FOR_SERVERS =
-            List.of("write-back in new directories", "reports of stopped jobs");
-    private static final List<String> WAITING_FOR_NODES = List.of();
-    private static final List<String> WAITING_FOR_MOUNTS = List.of("reports of stopped jobs");
-
-    private static final String OLD_MOUNTS_WARNING =
-            " Warning: while its host is unreachable, a mount of release 0.3.0 can cause wrong"
-                    + " results on other hosts. Upgrade its host.";
-
-    /** One report for each kind with old processes. Empty when the upgrade is finished. */
+    /** One report for each kind with old processes, in the order of an upgrade. */
     public static List<UpgradeReport> of(StatusReply status) {
         List<UpgradeReport> all = new ArrayList<>();
         // The metadata format is also not upgraded while a member has never responded to this
         // leader.
-        List<String> servers =
+        add(
+                all,
+                "metadata-server",
                 status.getMembersList().stream()
                         .filter(
                                 each ->
@@ -44,32 +35,32 @@ public record UpgradeReport(String kind, List<String> names, List<String> waitin
                                                         && status.getFormat()
                                                                 < MetadataFormat.NEWEST))
                         .map(each -> each.getMember().getName())
-                        .toList();
-        all.add(of("metadata-server", servers, "", WAITING_FOR_SERVERS));
-        List<String> nodes =
+                        .toList());
+        add(
+                all,
+                "storage-node",
                 status.getNodesList().stream()
                         .filter(each -> Release.isOlder(each.getRelease()))
                         .map(NodeStatus::getName)
                         .sorted()
-                        .toList();
-        all.add(of("storage-node", nodes, "", WAITING_FOR_NODES));
-        all.add(
-                of(
-                        "mount",
-                        status.getMountsList().stream()
-                                .filter(each -> Release.isOlder(each.getVersion()))
-                                .map(ClusterReport::location)
-                                .sorted()
-                                .toList(),
-                        OLD_MOUNTS_WARNING,
-                        WAITING_FOR_MOUNTS));
-        return all.stream().filter(each -> !each.names.isEmpty()).toList();
+                        .toList());
+        add(
+                all,
+                "mount",
+                status.getMountsList().stream()
+                        .filter(each -> Release.isOlder(each.getVersion()))
+                        .map(ClusterReport::location)
+                        .sorted()
+                        .toList());
+        return all;
     }
 
-    private static UpgradeReport of(
-            String kind, List<String> names, String warning, List<String> waiting) {
+    private static void add(List<UpgradeReport> all, String kind, List<String> names) {
+        if (names.isEmpty()) {
+            return;
+        }
         String summary =
-                "not upgraded yet: %s%s %s%s.%s%s"
+                "not upgraded yet: %s%s %s%s. %s"
                         .formatted(
                                 kind.replace('-', ' '),
                                 names.size() == 1 ? "" : "s",
@@ -78,10 +69,11 @@ public record UpgradeReport(String kind, List<String> names, List<String> waitin
                                 names.size() > NAMES_MAX
                                         ? " and %d more".formatted(names.size() - NAMES_MAX)
                                         : "",
-                                warning,
-                                waiting.isEmpty()
-                                        ? ""
-                                        : " Features that wait: " + String.join(", ", waiting));
-        return new UpgradeReport(kind, names, waiting, Printable.of(summary));
+                                all.isEmpty()
+                                        ? "Next to restart with the new release."
+                                        : "To restart after the "
+                                                + all.getLast().kind.replace('-', ' ')
+                                                + "s.");
+        all.add(new UpgradeReport(kind, names, Printable.of(summary)));
     }
 }

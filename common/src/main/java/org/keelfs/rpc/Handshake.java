@@ -17,6 +17,8 @@ import java.util.function.BiFunction;
 import java.util.function.Function;
 import javax.net.ssl.SSLPeerUnverifiedException;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.KnownRelease;
+import org.keelfs.base.Release;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.wire.FrameCodec;
 import org.keelfs.wire.GarbledFrameException;
@@ -32,13 +34,10 @@ import org.keelfs.wire.proto.RpcProto.RpcHeader;
  */
 final class Handshake extends ChannelInboundHandlerAdapter {
     /** Version of the protocol. A release that changes a message or a call raises this number. */
-    static final int VERSION = 15;
+    static final int VERSION = KnownRelease.CURRENT.protocol();
 
-    /**
-     * The oldest protocol version that this build supports: that of the previous release, if there
-     * is one.
-     */
-    static final int OLDEST_VERSION = 14;
+    /** The oldest protocol version that this build supports: that of the previous release. */
+    static final int OLDEST_VERSION = KnownRelease.PREVIOUS.protocol();
 
     /** Prefix for a refusal reason that came from the peer. */
     static final String PEER_REFUSES = "the peer refuses: ";
@@ -166,7 +165,7 @@ final class Handshake extends ChannelInboundHandlerAdapter {
                 RpcHeader.newBuilder()
                         .setKind(RpcHeader.Kind.HELLO)
                         .setVersion(VERSION)
-                        .setOldestVersion(OLDEST_VERSION);
+                        .setOldestVersion(mustBeUpgradedFirst() ? VERSION : OLDEST_VERSION);
         if (reason == null) {
             EncodedFrame.of(ctx.alloc(), hello.build()).writeTo(ctx.channel());
             ctx.flush();
@@ -212,13 +211,24 @@ final class Handshake extends ChannelInboundHandlerAdapter {
         } else if (hello.getVersion() < OLDEST_VERSION) {
             fail(
                     RpcStatus.REFUSED,
-                    "its protocol version %d is too old for this side, which needs %d: upgrade the peer"
-                            .formatted(hello.getVersion(), OLDEST_VERSION));
+                    "it runs %s, which is too old for %s: stop the cluster, and upgrade all hosts"
+                            .formatted(
+                                    KnownRelease.ofProtocol(hello.getVersion()),
+                                    KnownRelease.CURRENT.version()));
+        } else if (hello.getVersion() < VERSION && mustBeUpgradedFirst()) {
+            // The upgrade of the peer ends this, so a daemon waits as in an outage.
+            fail(
+                    RpcStatus.UNREACHABLE,
+                    "it runs %s, %s %s"
+                            .formatted(
+                                    KnownRelease.ofProtocol(hello.getVersion()),
+                                    Release.UPGRADE_FIRST,
+                                    KnownRelease.CURRENT.version()));
         } else if (hello.getOldestVersion() > VERSION) {
             fail(
                     RpcStatus.REFUSED,
-                    "it needs protocol version %d, and this side has %d: upgrade this host"
-                            .formatted(hello.getOldestVersion(), VERSION));
+                    "it needs a later release than %s: upgrade this host"
+                            .formatted(KnownRelease.CURRENT.version()));
         } else {
             Link link = linkOf.apply(ctx.channel(), identity);
             finish();
@@ -226,6 +236,10 @@ final class Handshake extends ChannelInboundHandlerAdapter {
             ctx.pipeline().addLast(link);
             outcome.onUp(link);
         }
+    }
+
+    private boolean mustBeUpgradedFirst() {
+        return identity != null && transport.needsUpgraded(identity.role());
     }
 
     @Override

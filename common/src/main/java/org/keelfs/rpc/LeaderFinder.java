@@ -477,7 +477,7 @@ public final class LeaderFinder implements RpcClient {
             RpcException refusal = roll.refusal();
             if (refusal != null && configured.failure() != null) {
                 call.completeExceptionally(refusal);
-            } else if ((late || call.isOverdue()) && roll.lacksMajority() && !mayStillAnswer()) {
+            } else if ((late || call.isOverdue()) && roll.isHopeless() && !mayStillAnswer()) {
                 call.completeExceptionally(new RpcException(RpcStatus.NOT_LEADER, roll.toString()));
             } else if (call.isOverdue()) {
                 call.completeExceptionally(new RpcException(RpcStatus.DEADLINE, roll.toString()));

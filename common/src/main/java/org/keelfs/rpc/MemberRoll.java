@@ -3,6 +3,7 @@ package org.keelfs.rpc;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Release;
 
 /**
  * Tallies which metadata servers respond while there is no leader, in order to decide whether
@@ -17,6 +18,9 @@ final class MemberRoll {
     /** The message of a server at its connection limit. That server may be the leader. */
     private @Nullable String limit;
 
+    /** The message about a server that runs an older release. It may be the leader too. */
+    private @Nullable String older;
+
     /**
      * @param failure the failure of the last poll; null after a reply, or while the first poll is
      *     outstanding
@@ -29,12 +33,19 @@ final class MemberRoll {
                 refusals.add(failure);
             } else if (String.valueOf(failure.getMessage()).contains(Acceptor.AT_LIMIT)) {
                 limit = failure.getMessage();
+            } else if (Release.awaitsUpgrade(failure.getMessage())) {
+                older = failure.getMessage();
             }
         }
     }
 
+    /** Whether no leader is to be expected soon. */
+    boolean isHopeless() {
+        return older != null || lacksMajority();
+    }
+
     /** Whether so many servers have failed that the others cannot elect a leader. */
-    boolean lacksMajority() {
+    private boolean lacksMajority() {
         return failed > 0 && 2 * failed >= size();
     }
 
@@ -53,6 +64,9 @@ final class MemberRoll {
     /** Returns a one-line explanation for the user. */
     @Override
     public String toString() {
+        if (older != null) {
+            return older;
+        }
         String problem =
                 lacksMajority()
                         ? "no majority of the metadata servers responds"

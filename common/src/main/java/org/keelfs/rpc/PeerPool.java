@@ -94,11 +94,11 @@ final class PeerPool implements RpcClient {
     }
 
     @Override
-    public @Nullable String quicFailure() {
+    public @Nullable String hiddenFailure() {
         return isConnected()
                 ? null
                 : Arrays.stream(slots)
-                        .map(PeerSlot::quicFailure)
+                        .map(PeerSlot::hiddenFailure)
                         .filter(Objects::nonNull)
                         .findFirst()
                         .orElse(null);

@@ -17,6 +17,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Endpoints;
+import org.keelfs.base.Release;
 import org.keelfs.base.TransferProgress;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.security.tls.PeerIdentity;
@@ -119,10 +120,14 @@ final class PeerSlot {
         return link;
     }
 
-    /** Implements {@link RpcClient#quicFailure} for this connection. */
-    @Nullable String quicFailure() {
+    /** Implements {@link RpcClient#hiddenFailure} for this connection. */
+    @Nullable String hiddenFailure() {
         Failure last = lastFailure;
-        return last == null || config.kind() != TransportKind.QUIC ? null : last.reason;
+        return last != null
+                        && (config.kind() == TransportKind.QUIC
+                                || Release.awaitsUpgrade(last.reason))
+                ? last.reason
+                : null;
     }
 
     boolean isConnected() {
@@ -188,7 +193,7 @@ final class PeerSlot {
 
     private void await(RpcCall call) {
         if (!call.isSettled()) {
-            call.onConnecting(quicFailure());
+            call.onConnecting(hiddenFailure());
             call.watch();
             waiting.add(call);
         }
@@ -349,7 +354,10 @@ final class PeerSlot {
         }
         int failures = lastFailure == null ? 1 : lastFailure.count + 1;
         // A server at its connection limit pays a TLS handshake for each attempt.
-        boolean refused = status == RpcStatus.REFUSED || reason.startsWith(Handshake.PEER_REFUSES);
+        boolean refused =
+                status == RpcStatus.REFUSED
+                        || reason.startsWith(Handshake.PEER_REFUSES)
+                        || Release.awaitsUpgrade(reason);
         long retryNs =
                 System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(backoffMs(failures, refused));
         lastFailure = new Failure(failures, sinceNs, retryNs, status, reason, level);

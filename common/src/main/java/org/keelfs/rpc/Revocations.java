@@ -12,7 +12,7 @@ import org.keelfs.security.tls.Role;
  * the existing ones. Thread-safe.
  */
 final class Revocations {
-    /** Part of the protocol: from release 0.2.0 on, peers recognize a revocation by this text. */
+    /** Part of the protocol: peers recognize a revocation by this text. */
     static final String REASON = "its certificate is revoked";
 
     private final Set<Link> links = ConcurrentHashMap.newKeySet();

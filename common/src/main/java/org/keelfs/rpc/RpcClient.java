@@ -22,10 +22,11 @@ public interface RpcClient extends RpcCaller, AutoCloseable {
     }
 
     /**
-     * Returns why the last QUIC connection attempt failed, or null. This helps with diagnosis,
-     * because a firewall often blocks only UDP, and the cluster then looks healthy.
+     * Returns why the last connection attempt failed if the peer may look healthy to others, or
+     * null. That is so with QUIC, because a firewall often blocks only UDP, and for a server of an
+     * older release.
      */
-    default @Nullable String quicFailure() {
+    default @Nullable String hiddenFailure() {
         return null;
     }
 

@@ -89,6 +89,7 @@ public final class RpcTransport implements AutoCloseable {
     private volatile SecureSockets sockets;
     private volatile QuicContexts quicTls;
     private volatile long certificateUntilMs;
+    private volatile boolean acceptsOlderServers;
     private final ByteBufAllocator allocator;
     private final BufferPool receivePool = new BufferPool("received frames", RECEIVE_POOL_BYTES);
 
@@ -265,11 +266,11 @@ public final class RpcTransport implements AutoCloseable {
         return revocations;
     }
 
-    /** {@link RpcClient#quicFailure} of any pool, or null. */
-    public @Nullable String quicFailure() {
+    /** {@link RpcClient#hiddenFailure} of any pool, or null. */
+    public @Nullable String hiddenFailure() {
         for (AutoCloseable each : open) {
             if (each instanceof RpcClient client
-                    && client.quicFailure() instanceof String failure) {
+                    && client.hiddenFailure() instanceof String failure) {
                 return failure;
             }
         }
@@ -305,6 +306,25 @@ public final class RpcTransport implements AutoCloseable {
      */
     boolean checks(Role peer) {
         return serves && peer != Role.METADATA;
+    }
+
+    /**
+     * Whether a peer with this role must be at least as new as this process. The order of an
+     * upgrade is metadata servers, storage nodes, clients, so that no process needs a fallback for
+     * an older server (docs/design/releases.md).
+     */
+    boolean needsUpgraded(Role peer) {
+        return !acceptsOlderServers
+                && switch (peer) {
+                    case METADATA -> self.role() != Role.METADATA;
+                    case NODE -> !serves;
+                    case CLIENT, ADMIN, PERSON -> false;
+                };
+    }
+
+    /** Lets later connections reach servers of the previous release, to watch an upgrade. */
+    public void acceptOlderServers() {
+        acceptsOlderServers = true;
     }
 
     /** Log for faults of peers: one line a minute for each peer and fault. */

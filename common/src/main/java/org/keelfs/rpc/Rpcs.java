@@ -131,6 +131,8 @@ import org.keelfs.wire.proto.MetadataProto.StatusReply;
 import org.keelfs.wire.proto.MetadataProto.StatusRequest;
 import org.keelfs.wire.proto.MetadataProto.SubmitReply;
 import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
+import org.keelfs.wire.proto.MetadataProto.UpgradeTurnReply;
+import org.keelfs.wire.proto.MetadataProto.UpgradeTurnRequest;
 import org.keelfs.wire.proto.MetadataProto.VolumeReply;
 import org.keelfs.wire.proto.MetadataProto.VolumeRequest;
 import org.keelfs.wire.proto.NodeProto.SectorBatchReply;
@@ -152,8 +154,6 @@ import org.keelfs.wire.proto.QuotaProto.ListQuotasReply;
 import org.keelfs.wire.proto.QuotaProto.ListQuotasRequest;
 import org.keelfs.wire.proto.QuotaProto.QuotaNoticeReply;
 import org.keelfs.wire.proto.QuotaProto.QuotaNoticeRequest;
-import org.keelfs.wire.proto.QuotaProto.QuotaTurnReply;
-import org.keelfs.wire.proto.QuotaProto.QuotaTurnRequest;
 import org.keelfs.wire.proto.QuotaProto.RoomReply;
 import org.keelfs.wire.proto.QuotaProto.RoomRequest;
 import org.keelfs.wire.proto.QuotaProto.SetQuotaReply;
@@ -283,10 +283,7 @@ public final class Rpcs {
                     toMetadataServer(CLIENT, PERSON),
                     ROUTINE);
 
-    /**
-     * Tells the server which storage nodes a mount's write-back is waiting for. Release 0.2.0
-     * refuses it.
-     */
+    /** Tells the server which storage nodes a mount's write-back is waiting for. */
     public static final Rpc<NeededNodesRequest, NeededNodesReply> NEEDED_NODES =
             declare(
                     129,
@@ -730,16 +727,6 @@ public final class Rpcs {
                     toMetadataServer(ADMIN),
                     ROUTINE);
 
-    /** Serializes large changes under a quota. Only mounts of release 0.2.0 send it. */
-    public static final Rpc<QuotaTurnRequest, QuotaTurnReply> QUOTA_TURN =
-            declare(
-                    194,
-                    "QUOTA_TURN",
-                    QuotaTurnRequest.class,
-                    QuotaTurnReply.class,
-                    toMetadataServer(CLIENT, PERSON),
-                    ROUTINE);
-
     /** Gets the capabilities to read an erasure-coded chunk. */
     public static final Rpc<OpenPackRequest, PackGrant> OPEN_PACK =
             declare(
@@ -864,6 +851,16 @@ public final class Rpcs {
                     LocateNodeRequest.class,
                     LocateNodeReply.class,
                     toMetadataServer(CLIENT, NODE, METADATA, ADMIN, PERSON),
+                    ROUTINE);
+
+    /** Asks whether the servers that the caller needs are upgraded, so that it may be too. */
+    public static final Rpc<UpgradeTurnRequest, UpgradeTurnReply> UPGRADE_TURN =
+            declare(
+                    297,
+                    "UPGRADE_TURN",
+                    UpgradeTurnRequest.class,
+                    UpgradeTurnReply.class,
+                    toMetadataServer(CLIENT, NODE, PERSON),
                     ROUTINE);
 
     /** Reads one page of the audit log. */

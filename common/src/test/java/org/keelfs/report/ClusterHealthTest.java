@@ -295,4 +295,18 @@ final class ClusterHealthTest {
                         "less than 10 % of all space is free: add nodes or delete files"),
                 health().attention());
     }
+
+    @Test
+    void aMountThatRefusesAnOlderNodeDoesNotOnlyBlameTheFirewall() {
+        var status = StatusReply.newBuilder();
+        status.addNodesBuilder()
+                .setName("node1")
+                .setAlive(true)
+                .setCutOffMounts(1)
+                .setRelease("0.3.0");
+
+        String problems = new ClusterHealth(status.build()).attention().toString();
+
+        assertTrue(problems.contains("from a mount: upgrade the node"), problems);
+    }
 }

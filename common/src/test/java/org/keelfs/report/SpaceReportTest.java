@@ -6,7 +6,7 @@ import org.junit.jupiter.api.Test;
 import org.keelfs.wire.proto.MetadataProto.NodeStatus;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 
-/** Which nodes count as one disk, and what is known about nodes of an older release. */
+/** Which nodes count as one disk. */
 final class SpaceReportTest {
     private static NodeStatus.Builder node(long fileSystemId, long freeBytes) {
         return NodeStatus.newBuilder()
@@ -39,9 +39,10 @@ final class SpaceReportTest {
     }
 
     @Test
-    void nodesOfAnOlderReleaseCountAsSeparateDisksWithUnknownContents() {
-        NodeStatus.Builder old = node(0, 30).clearStoredBytes();
-        assertEquals(new SpaceReport(300, 90, 210, null), report(90, old, old, node(1, 30)));
+    void nodesThatCannotIdentifyTheirFileSystemCountAsSeparateDisks() {
+        assertEquals(
+                new SpaceReport(300, 90, 210, 15),
+                report(90, node(0, 30), node(0, 30), node(1, 30)));
     }
 
     @Test

@@ -46,15 +46,15 @@ class UpgradeReportTest {
     }
 
     @Test
-    void featuresAreNamedOnlyWhereSomeWait() {
+    void theLinesGiveTheOrderOfTheRestarts() {
         addMember("m1", "0.3.0");
         status.addNodesBuilder().setName("n1").setRelease("0.3.0");
         status.addMountsBuilder().setHost("h1").setDirectory("/mnt").setVersion("0.3.0");
         assertEquals(
                 List.of(
-                        "not upgraded yet: metadata server m1. Features that wait: write-back in new directories, reports of stopped jobs",
-                        "not upgraded yet: storage node n1.",
-                        "not upgraded yet: mount h1:/mnt. Warning: while its host is unreachable, a mount of release 0.3.0 can cause wrong results on other hosts. Upgrade its host. Features that wait: reports of stopped jobs"),
+                        "not upgraded yet: metadata server m1. Next to restart with the new release.",
+                        "not upgraded yet: storage node n1. To restart after the metadata servers.",
+                        "not upgraded yet: mount h1:/mnt. To restart after the storage nodes."),
                 UpgradeReport.of(status.build()).stream().map(UpgradeReport::summary).toList());
     }
 }

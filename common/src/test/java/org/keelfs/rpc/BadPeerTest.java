@@ -36,6 +36,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.Parameter;
 import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.keelfs.base.FairBudget;
@@ -130,40 +131,60 @@ class BadPeerTest {
     }
 
     @ParameterizedTest
-    @ValueSource(ints = {Handshake.OLDEST_VERSION - 1, Handshake.VERSION + 2})
-    void aClientOfAFarVersionIsCutOff(int version) throws Exception {
+    @ValueSource(ints = {-2, 2})
+    void aClientOfAFarVersionIsCutOff(int ahead) throws Exception {
         try (var other = connected()) {
             assertEquals(Handshake.VERSION, receive(other).getVersion());
-            send(other, hello(version));
+            send(other, hello(Handshake.VERSION + ahead));
             // A connection that is up would get a PING before it ends.
             assertEquals(-1, other.getInputStream().read());
         }
         callGood();
     }
 
+    /** UNREACHABLE makes a daemon wait. */
     @ParameterizedTest
-    @ValueSource(ints = {Handshake.OLDEST_VERSION - 1, Handshake.VERSION + 2})
-    void aServerOfAFarVersionIsRefusedWithAdvice(int version) throws Exception {
-        try (var tcp = new RpcTransport(client, RpcConfig.DEFAULT);
+    @CsvSource(
+            delimiter = '|',
+            textBlock =
+"""
+CLIENT   | METADATA | -1 | UNREACHABLE | it runs release 0.3.0, and must first be upgraded to 0.4.0
+CLIENT   | NODE     | -1 | UNREACHABLE | it runs release 0.3.0, and must first be upgraded to 0.4.0
+NODE     | METADATA | -1 | UNREACHABLE | it runs release 0.3.0, and must first be upgraded to 0.4.0
+METADATA | NODE     | -2 | REFUSED     | it runs release 0.2.0, which is too old for 0.4.0: stop the cluster, and upgrade all hosts
+CLIENT   | METADATA |  2 | REFUSED     | it needs a later release than 0.4.0: upgrade this host
+NODE     | NODE     | -1 | OK          | ''
+METADATA | METADATA | -1 | OK          | ''
+METADATA | NODE     | -1 | OK          | ''
+""")
+    void aServerOfAnotherReleaseIsCalledOnlyInTheOrderOfAnUpgrade(
+            Role caller, Role called, int ahead, RpcStatus status, String advice) throws Exception {
+        try (var tcp =
+                        new RpcTransport(
+                                authority.issue("caller", caller, List.of()), RpcConfig.DEFAULT);
                 var listener =
-                        context(metadata)
+                        context(authority.issue("called", called, List.of()))
                                 .getServerSocketFactory()
                                 .createServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             var call =
-                    tcp.connect("127.0.0.1", listener.getLocalPort(), Role.METADATA, 1)
+                    tcp.connect("127.0.0.1", listener.getLocalPort(), called, 1)
                             .call(
                                     Rpcs.STATFS,
                                     StatfsRequest.getDefaultInstance(),
                                     List.of(),
                                     TIMEOUT_MS);
             try (var other = (SSLSocket) listener.accept()) {
-                send(other, hello(version));
+                send(other, hello(Handshake.VERSION + ahead));
+                if (status == RpcStatus.OK) {
+                    assertEquals(Handshake.OLDEST_VERSION, receive(other).getOldestVersion());
+                    assertEquals(Rpcs.STATFS.number(), receive(other).getMethod());
+                    return;
+                }
                 var failure = assertThrows(ExecutionException.class, call::get);
                 var refusal = assertInstanceOf(RpcException.class, failure.getCause());
-                assertEquals(RpcStatus.REFUSED, refusal.status());
+                assertEquals(status, refusal.status());
                 String line = String.valueOf(refusal.getMessage());
-                String side = version < Handshake.VERSION ? "the peer" : "this host";
-                assertTrue(line.endsWith(": upgrade " + side), line);
+                assertTrue(line.endsWith(advice), line);
             }
         }
     }

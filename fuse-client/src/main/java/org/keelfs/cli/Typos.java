@@ -19,7 +19,7 @@ final class Typos {
 
     /** Words that users know from other programs, with the commands that they may mean here. */
     private static final Map<String, String> SYNONYMS =
-            Map.of("ls", "list", "rm", "remove", "delete", "remove", "remove", "delete");
+            Map.of("ls", "list", "rm", "remove", "delete", "remove");
 
     private Typos() {}
 

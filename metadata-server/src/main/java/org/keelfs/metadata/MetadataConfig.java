@@ -15,7 +15,7 @@ public record MetadataConfig(
                 String name,
         @Setting(doc = "Address to listen on", value = "127.0.0.1") String host,
         @Setting(doc = "Port to listen on; 0 for a free one", value = "0", max = 65_535) int port,
-        @Setting(doc = "Also listen by UDP, for clients that use QUIC", value = "true")
+        @Setting(doc = "Also listen by UDP, for clients that use QUIC", value = "false")
                 boolean quic,
         @Setting(
                         doc =

@@ -15,6 +15,7 @@ import org.keelfs.metadata.admin.Blockers;
 import org.keelfs.metadata.admin.ClusterService;
 import org.keelfs.metadata.admin.ClusterStatus;
 import org.keelfs.metadata.admin.NodeAdminService;
+import org.keelfs.metadata.admin.UpgradeOrder;
 import org.keelfs.metadata.audit.AuditLog;
 import org.keelfs.metadata.audit.AuditService;
 import org.keelfs.metadata.fsck.Fsck;
@@ -238,6 +239,7 @@ final class TermServices {
         Runnable leaseTick = () -> leases.tick(around.group().callDelayNs());
         add(mounts::addTo, leaseTick, locks::tick, layouts::tick, removals::tick);
         add(admin::addTo, census::tick, healer::tick, sessions.budgets()::tick);
+        add(new UpgradeOrder(context, nodes, around.group())::addTo);
         add(new QuotaService(context, gate, opens, sessions)::addTo);
         add(new NeededNodesService(context, gate, opens, nodes)::addTo);
         add(new QuotaLists(log, around.readers())::addTo);

@@ -11,11 +11,11 @@ import java.lang.reflect.Field;
 import java.lang.reflect.Modifier;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -30,8 +30,9 @@ import org.keelfs.schema.Counter;
 import org.keelfs.schema.QuotaAccount;
 
 /**
- * The numbers of calls, fields, constants and key prefixes keep the meaning that they had in the
- * last release. A release copies {@code target/protocol.txt} of this module over the kept list.
+ * The numbers of calls, fields, constants and key prefixes keep their meaning for ever. The kept
+ * list only grows: a release appends {@code target/protocol.txt} of this module to it. Only a line
+ * on a call may be marked as retired, because everything else may be stored.
  */
 final class KeptProtocolTest {
     private static final Path MODULE =
@@ -39,10 +40,14 @@ final class KeptProtocolTest {
     private static final Pattern OUTER_CLASS =
             Pattern.compile("java_package = \"(.*)\";\\s+option java_outer_classname = \"(.*)\"");
 
+    private static final String RETIRED = "retired ";
+
+    private static final Pattern OF_CALL = Pattern.compile("(Rpc|[\\w.]+(Request|Reply)) [0-9]+ ");
+
     private final Set<String> present = new TreeSet<>();
 
     @Test
-    void noNumberOfTheLastReleaseHasChanged() throws Exception {
+    void noNumberOfAnyReleaseHasChanged() throws Exception {
         try (Stream<Path> files = Files.list(MODULE.resolveSibling("common/src/main/proto"))) {
             for (Path file : files.toList()) {
                 FileDescriptor messages = descriptorOf(file);
@@ -63,14 +68,22 @@ final class KeptProtocolTest {
         for (String type : List.of("Keys", "StoredAudit", "StoredNodeSets", "StoredPacks")) {
             addKeyPrefixes(Class.forName("org.keelfs.metadata.tables." + type));
         }
+        List<String> kept = Files.readAllLines(MODULE.resolve("src/test/resources/protocol.txt"));
         Files.write(
-                Files.createDirectories(MODULE.resolve("target")).resolve("protocol.txt"), present);
+                Files.createDirectories(MODULE.resolve("target")).resolve("protocol.txt"),
+                present.stream().filter(line -> !kept.contains(line)).toList());
 
-        var lost =
-                new ArrayList<>(
-                        Files.readAllLines(MODULE.resolve("src/test/resources/protocol.txt")));
-        lost.removeAll(present);
-        assertEquals(List.of(), lost, "the last release uses these numbers");
+        assertEquals(List.of(), kept.stream().filter(line -> !holds(line)).toList());
+    }
+
+    /** A line in use must be unchanged. The number of a retired one must stay unused. */
+    private boolean holds(String line) {
+        if (!line.startsWith(RETIRED)) {
+            return present.contains(line);
+        }
+        Matcher number = OF_CALL.matcher(line.substring(RETIRED.length()));
+        return number.lookingAt()
+                && present.stream().noneMatch(other -> other.startsWith(number.group()));
     }
 
     private static FileDescriptor descriptorOf(Path file)

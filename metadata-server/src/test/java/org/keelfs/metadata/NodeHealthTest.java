@@ -20,6 +20,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.base.Errno;
+import org.keelfs.base.Release;
 import org.keelfs.report.ClusterHealth;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcRequest;
@@ -46,6 +47,8 @@ import org.keelfs.wire.proto.MetadataProto.StatfsReply;
 import org.keelfs.wire.proto.MetadataProto.StatfsRequest;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 import org.keelfs.wire.proto.MetadataProto.StatusRequest;
+import org.keelfs.wire.proto.MetadataProto.UpgradeTurnReply;
+import org.keelfs.wire.proto.MetadataProto.UpgradeTurnRequest;
 import org.keelfs.wire.proto.NodeProto.Capability;
 
 /**
@@ -105,6 +108,33 @@ final class NodeHealthTest {
                         Rpcs.HEARTBEAT,
                         request.setNode(node).setStart(1).build(),
                         HeartbeatReply.parser());
+    }
+
+    /** What must be upgraded before this caller, to the release of the metadata server. */
+    private static String waitsFor(RpcClient caller) {
+        var request = UpgradeTurnRequest.newBuilder().setRelease(Release.VERSION).build();
+        return TestServer.call(caller, Rpcs.UPGRADE_TURN, request, UpgradeTurnReply.parser())
+                .getWaitsFor();
+    }
+
+    @Test
+    void nodesAreUpgradedOneAfterAnotherAndBeforeClients() throws IOException {
+        add(10, 10);
+        RpcClient client = server.connect("laptop", Role.CLIENT);
+        report(1, disk(GIB, GIB).setRelease("0.3.0"));
+        report(2, disk(GIB, GIB).setRelease("0.3.0"));
+        String line =
+                "storage node %s runs release 0.3.0, and must first be upgraded to "
+                        + Release.VERSION;
+        assertEquals("", waitsFor(links.getFirst()));
+        assertEquals(line.formatted("node1"), waitsFor(links.getLast()));
+
+        report(1, disk(GIB, GIB).setRelease(Release.VERSION));
+        assertEquals("", waitsFor(links.getLast()));
+        assertEquals(line.formatted("node2"), waitsFor(client));
+
+        report(2, disk(GIB, GIB).setRelease(Release.VERSION));
+        assertEquals("", waitsFor(client));
     }
 
     private static HeartbeatRequest.Builder disk(long totalBytes, long freeBytes) {

@@ -27,7 +27,7 @@ public record StorageNodeConfig(
         @Setting(doc = "Port to listen on; 0 for a free one", value = "0", max = 65_535) int port,
         @Setting(doc = "Address advertised to clients; empty: the listen address", value = "")
                 String advertisedHost,
-        @Setting(doc = "Also listen by UDP, for clients that use QUIC", value = "true")
+        @Setting(doc = "Also listen by UDP, for clients that use QUIC", value = "false")
                 boolean quic,
         @Setting(
                         doc =

@@ -38,7 +38,7 @@ public final class MetadataServersCommand {
 
         @Override
         public Integer call() throws Exception {
-            try (var server = admin.connect()) {
+            try (var server = admin.connectForStatus()) {
                 var status = server.status();
                 if (json.isSet()) {
                     JsonOutput.print(ClusterReport.metadataServers(status));

@@ -35,7 +35,8 @@ import picocli.CommandLine.Parameters;
             NodeCommand.Replace.class,
             NodeCommand.Maintenance.class,
             NodeCommand.Accept.class,
-            NodeCommand.Remove.class
+            NodeCommand.Remove.class,
+            NodeTurn.class
         })
 public class NodeCommand {
     /** The arguments that select a node. */

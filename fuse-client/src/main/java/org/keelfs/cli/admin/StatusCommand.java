@@ -72,7 +72,7 @@ public final class StatusCommand implements Callable<Integer> {
     public Integer call() throws Exception {
         long startNs = System.nanoTime();
         long deadlineNs = startNs + timeoutSeconds * 1_000_000_000L;
-        try (var server = admin.connect()) {
+        try (var server = admin.connectForStatus()) {
             StatusReply status = server.awaitStatus(timeoutSeconds * 1_000L);
             while (seen(status, startNs) < waitNodes) {
                 if (System.nanoTime() > deadlineNs) {

@@ -295,7 +295,6 @@ final class LocalCluster {
                 "name: " + plain(name),
                 "host: " + plain(address.getHostString()),
                 "port: " + address.getPort(),
-                ConfigFiles.NO_QUIC,
                 "metrics-port: " + (metricsPort == address.getPort() ? freePort() : metricsPort),
                 place,
                 "data-dir: " + ConfigFiles.quoted(paths.data().resolve(name)),

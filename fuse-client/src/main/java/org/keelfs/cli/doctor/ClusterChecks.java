@@ -11,6 +11,7 @@ import java.util.concurrent.Callable;
 import javax.net.ssl.SSLHandshakeException;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Endpoints;
+import org.keelfs.base.Release;
 import org.keelfs.join.JoinConnection;
 import org.keelfs.join.JoinToken;
 import org.keelfs.report.ClusterHealth;
@@ -75,6 +76,9 @@ final class ClusterChecks implements AutoCloseable {
             return view.getIncarnation() != 0;
         }
     }
+
+    private static final String UPGRADE =
+            "Upgrade the metadata servers, and then the storage nodes";
 
     private final Credential credential;
     private final PeerIdentity holder;
@@ -165,8 +169,10 @@ final class ClusterChecks implements AutoCloseable {
                 ? Diagnostic.failed(
                         files.check(),
                         files.detail() + ", but " + reason(answers.getFirst().failure()),
-                        "Check the server's address and the certificate in the configuration of "
-                                + credential.name())
+                        Release.awaitsUpgrade(reason(answers.getFirst().failure()))
+                                ? UPGRADE
+                                : "Check the server's address and the certificate in the configuration of "
+                                        + credential.name())
                 : new Diagnostic(
                         files.result(),
                         files.check(),
@@ -256,9 +262,7 @@ final class ClusterChecks implements AutoCloseable {
         if (server == null) {
             return Diagnostic.skipped("clock", "no metadata server has responded");
         }
-        if (server.view().getServerTimeMs() == 0) {
-            return Diagnostic.skipped("clock", "the metadata server is too old to tell its time");
-        }
+
         long differenceMs = Math.abs(server.aheadMs());
         return differenceMs <= ClusterHealth.CLOCK_MS
                 ? Diagnostic.ok("clock", "agrees with the metadata server")
@@ -279,13 +283,10 @@ final class ClusterChecks implements AutoCloseable {
             nodes = leader.callAndWait(Rpcs.LOCATE_NODE, request, TIMEOUT_MS).getNodesList();
         } catch (RpcException e) {
             return List.of(
-                    e.status() == RpcStatus.REFUSED
-                            ? Diagnostic.skipped(
-                                    "nodes", "the leader does not list them: " + reason(e))
-                            : Diagnostic.failed(
-                                    "nodes",
-                                    "the leader has not listed them: " + reason(e),
-                                    "Repeat this command, or see the log of the leader"));
+                    Diagnostic.failed(
+                            "nodes",
+                            "the leader has not listed them: " + reason(e),
+                            "Repeat this command, or see the log of the leader"));
         }
         var started =
                 nodes.stream()
@@ -360,10 +361,12 @@ final class ClusterChecks implements AutoCloseable {
         return Diagnostic.failed(
                 check,
                 at < 0 ? address + ": " + reason : reason.substring(at),
-                refused
-                        ? "Check the clocks and certificates of both hosts, and that this address belongs to this cluster"
-                        : "Check that the process runs and does not hang, and that no firewall blocks "
-                                + address);
+                Release.awaitsUpgrade(reason)
+                        ? UPGRADE
+                        : refused
+                                ? "Check the clocks and certificates of both hosts, and that this address belongs to this cluster"
+                                : "Check that the process runs and does not hang, and that no firewall blocks "
+                                        + address);
     }
 
     private static String reason(@Nullable Throwable failure) {

@@ -56,12 +56,6 @@ public record ConfigFiles(InstallPaths paths) {
     /** Port of the metadata server, unless another one is asked for. */
     public static final int METADATA_PORT = 7440;
 
-    /**
-     * Written into the configuration of each new server. The setting defaults to true, for the
-     * configurations of release 0.1.0.
-     */
-    public static final String NO_QUIC = "quic: false";
-
     /** Storage nodes get the first free ports from this one on. */
     private static final int NODE_PORT = 7450;
 
@@ -207,7 +201,6 @@ public record ConfigFiles(InstallPaths paths) {
                 "name: " + name,
                 "host: " + quoted(host),
                 "port: " + port,
-                NO_QUIC,
                 more,
                 "authority: " + quoted(paths.pki()),
                 "data-dir: " + quoted(paths.data().resolve(name)),
@@ -245,7 +238,6 @@ public record ConfigFiles(InstallPaths paths) {
                 "name: " + name,
                 "host: " + quoted(host),
                 "port: " + freePort(host, NODE_PORT),
-                NO_QUIC,
                 rack.isEmpty() ? "# rack: rack1" : "rack: " + quoted(rack),
                 "hostname: " + quoted(host),
                 "data-dir: " + quoted(storeOn(disk)),

@@ -52,16 +52,6 @@ public final class MountTable {
                 .filter(type -> !type.equals("autofs"));
     }
 
-    /** Returns whether the topmost mount on this path is a bind mount of a subdirectory. */
-    public static boolean isBoundSubdirectory(Path path) throws IOException {
-        return mountinfo(SELF).stream()
-                .map(line -> line.split(" ", 6))
-                .filter(fields -> unescape(fields[4]).equals(path.toString()))
-                .reduce((_, later) -> later)
-                .filter(fields -> !fields[3].equals("/"))
-                .isPresent();
-    }
-
     public static boolean isMountedBelow(Path dir) throws IOException {
         return mountinfo(SELF).stream()
                 .map(line -> Path.of(unescape(line.split(" ", 6)[4])))

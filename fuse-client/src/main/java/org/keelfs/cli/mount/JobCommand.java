@@ -5,7 +5,6 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Printable;
 import org.keelfs.cli.host.MountTable;
@@ -30,19 +29,9 @@ import picocli.CommandLine.Parameters;
         },
         subcommands = {JobCommand.ListJobs.class, JobCommand.ReleaseJob.class})
 public final class JobCommand {
-    /**
-     * Returns the stopped jobs that the caller may see. A mount running release 0.2.0 never stops
-     * jobs.
-     */
+    /** Returns the stopped jobs that the caller may see. */
     static List<StoppedJob> stoppedOn(Path mountPoint) {
-        try {
-            return MountQueries.ask(mountPoint, MountInspector.JOBS, StoppedJob[].class);
-        } catch (FsException e) {
-            if (e.errno() == Errno.ENODATA || e.errno() == Errno.EOPNOTSUPP) {
-                return List.of();
-            }
-            throw e;
-        }
+        return MountQueries.ask(mountPoint, MountInspector.JOBS, StoppedJob[].class);
     }
 
     static void print(StoppedJob job, Path mountPoint) {
@@ -120,7 +109,7 @@ public final class JobCommand {
             } catch (FsException e) {
                 String job = id == null ? "this job" : "job " + id;
                 throw switch (e.errno()) {
-                    case ENOENT, ENODATA, EOPNOTSUPP ->
+                    case ENOENT ->
                             new CliException(
                                     ExitCode.NOT_FOUND,
                                     job

@@ -6,6 +6,7 @@ import java.time.Duration;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Poll;
 import org.keelfs.base.Printable;
+import org.keelfs.base.Release;
 import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
@@ -66,7 +67,7 @@ final class MountRestart {
         }
         if (now.pid() == before.pid()) {
             throw new CliException(
-                    ExitCode.FAILURE,
+                    Release.awaitsUpgrade(now.failure()) ? ExitCode.UNREACHABLE : ExitCode.FAILURE,
                     "%s was not restarted: %s".formatted(mountPoint, Printable.of(now.failure())));
         }
         if (now.crashes() != before.crashes()) {
@@ -97,12 +98,6 @@ final class MountRestart {
         return MountTable.isKeelfs(MountTable.typeAt(mountPoint).orElse(""));
     }
 
-    private static String whyNoAnswer(Path mountPoint) throws IOException {
-        return MountTable.isBoundSubdirectory(mountPoint)
-                ? "it is a bind mount of a subdirectory; name the original mount point instead"
-                : "it runs release 0.2.0, and keeps the bugs of that release until you unmount it and mount it again";
-    }
-
     private static RestartState ask(Path mountPoint, String question) throws IOException {
         try {
             return RestartState.parse(MountQuestions.ask(mountPoint, question));
@@ -111,10 +106,6 @@ final class MountRestart {
                 throw new CliException(ExitCode.FAILURE, mountPoint + " has been unmounted");
             }
             throw switch (e.errno()) {
-                case ENODATA, EOPNOTSUPP ->
-                        new CliException(
-                                ExitCode.FAILURE,
-                                mountPoint + " was not restarted: " + whyNoAnswer(mountPoint));
                 case EACCES, EPERM ->
                         new CliException(
                                 ExitCode.REFUSED,

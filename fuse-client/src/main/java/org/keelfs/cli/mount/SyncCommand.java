@@ -32,9 +32,7 @@ public final class SyncCommand implements Callable<Integer> {
             var _ = MountQuestions.ask(mountPoint, MountInspector.SYNC);
         } catch (FsException e) {
             throw switch (e.errno()) {
-                case ENODATA, EOPNOTSUPP ->
-                        new CliException(
-                                ExitCode.FAILURE, mountPoint + " is a mount of an older version");
+                case ENODATA, EOPNOTSUPP -> e;
                 default ->
                         new CliException(
                                 ExitCode.UNSAVED,

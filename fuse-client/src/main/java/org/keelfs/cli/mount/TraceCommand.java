@@ -172,7 +172,7 @@ public final class TraceCommand implements Callable<Integer> {
                         new CliException(
                                 ExitCode.FAILURE,
                                 mountPoint
-                                        + " has no trace: it is a bind mount, of an older version, or uses adapter=jnr");
+                                        + " has no trace: it is a bind mount, or uses adapter=jnr");
                 default -> e;
             };
         }

@@ -10,6 +10,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
 import org.keelfs.base.Poll;
+import org.keelfs.base.Release;
 import org.keelfs.cli.host.ConfigFiles;
 import org.keelfs.cli.host.LoginFiles;
 import org.keelfs.config.TlsFiles;
@@ -83,20 +84,21 @@ public final class AdminConnection implements AutoCloseable {
     private final LeaderFinder server;
 
     public AdminConnection(AdminConfig config) throws IOException {
-        this(
-                config,
-                TlsFiles.load(
-                        config.ca(),
-                        config.cert(),
-                        config.key(),
-                        Role.ADMIN,
-                        Role.CLIENT,
-                        Role.PERSON));
+        this(config, identity(config));
+    }
+
+    private static TlsIdentity identity(AdminConfig config) {
+        return TlsFiles.load(
+                config.ca(), config.cert(), config.key(), Role.ADMIN, Role.CLIENT, Role.PERSON);
     }
 
     /** Finds the servers with these settings, but authenticates with the given certificate. */
     public AdminConnection(AdminConfig config, TlsIdentity identity) throws IOException {
-        transport = new RpcTransport(identity, RpcConfig.DEFAULT);
+        this(config, new RpcTransport(identity, RpcConfig.DEFAULT));
+    }
+
+    private AdminConnection(AdminConfig config, RpcTransport transport) {
+        this.transport = transport;
         server =
                 new LeaderFinder(
                         transport,
@@ -104,6 +106,13 @@ public final class AdminConnection implements AutoCloseable {
                         config.metadataPort(),
                         config.cert(),
                         Thread::startVirtualThread);
+    }
+
+    /** Returns a connection for {@link #status} alone, which also reaches an older leader. */
+    static AdminConnection forStatus(AdminConfig config) throws IOException {
+        var transport = new RpcTransport(identity(config), RpcConfig.DEFAULT);
+        transport.acceptOlderServers();
+        return new AdminConnection(config, transport);
     }
 
     /** Returns a connection that authenticates as the logged-in user. */
@@ -331,12 +340,8 @@ public final class AdminConnection implements AutoCloseable {
 
     /** The next piece of a backup. The first one waits for a checkpoint of the database. */
     public BackupReply backup(long offset, boolean nightly) throws InterruptedException {
-        var request =
-                BackupRequest.newBuilder()
-                        .setOffset(offset)
-                        .setHolds(true)
-                        .setNightly(nightly)
-                        .build();
+        var request = BackupRequest.newBuilder().setOffset(offset).setNightly(nightly).build();
+
         return call(Rpcs.BACKUP, request, COUNT_TIMEOUT_MS);
     }
 
@@ -369,7 +374,8 @@ public final class AdminConnection implements AutoCloseable {
     /** Returns whether a server that is still starting would fail a call in this way. */
     public static boolean mayBeStarting(RpcException failure) {
         return switch (failure.status()) {
-            case UNREACHABLE, DEADLINE, BUSY, NOT_LEADER -> true;
+            case UNREACHABLE, DEADLINE, BUSY, NOT_LEADER ->
+                    !Release.awaitsUpgrade(failure.getMessage());
             default -> false;
         };
     }

@@ -41,12 +41,21 @@ public final class AdminOptions {
 
     /** Returns a connection to the metadata server, which is established by the first call. */
     public AdminConnection connect() throws Exception {
+        return new AdminConnection(loadAsAdmin());
+    }
+
+    /** Like {@link #connect}, for the commands with which an administrator watches an upgrade. */
+    public AdminConnection connectForStatus() throws IOException {
+        return AdminConnection.forStatus(loadAsAdmin());
+    }
+
+    private AdminConfig loadAsAdmin() {
         if (isLoggedInUser()) {
             throw new CliException(
                     ExitCode.REFUSED,
                     "only an administrator runs this command: your login is not enough; see --dir");
         }
-        return new AdminConnection(load());
+        return load();
     }
 
     /**

@@ -14,6 +14,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
+import org.keelfs.base.Release;
 import org.keelfs.cli.host.InstallPaths;
 import org.keelfs.cli.host.LoginFiles;
 import org.keelfs.cli.host.MountTable;
@@ -304,13 +305,16 @@ public final class VolumeSession implements AutoCloseable {
     }
 
     /**
-     * Adds to an I/O error the reason why a node is unreachable over QUIC, because a timeout alone
-     * does not reveal the cause.
+     * Adds to an I/O error the reason why a node is unreachable, if a timeout alone does not reveal
+     * the cause.
      */
     public FsException explained(FsException error) {
-        String failure = stack.quicFailure();
+        String failure = stack.hiddenFailure();
         String message = String.valueOf(error.getMessage());
-        return error.errno() != Errno.EIO || failure == null || message.contains("UDP port")
+        return error.errno() != Errno.EIO
+                        || failure == null
+                        || message.contains("UDP port")
+                        || Release.awaitsUpgrade(message)
                 ? error
                 : new FsException(Errno.EIO, message + " [" + failure + "]", error);
     }

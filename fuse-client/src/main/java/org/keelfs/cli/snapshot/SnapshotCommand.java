@@ -175,7 +175,6 @@ public final class SnapshotCommand {
 
     @Command(
             name = "remove",
-            aliases = "delete",
             description =
                     "Permanently deletes snapshots. The server then frees their space gradually.")
     static final class DeleteSnapshot implements Callable<Integer> {

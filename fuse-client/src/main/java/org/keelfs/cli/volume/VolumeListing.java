@@ -32,7 +32,7 @@ public final class VolumeListing {
      * @param owner the owner of a private volume, or null for an ordinary one
      * @param state "active" or "removing"
      * @param usedBytes the total size of all files, without replicas and snapshots; null during a
-     *     removal, or if the server runs release 0.2.0
+     *     removal
      * @param used {@code usedBytes} in human-readable form, such as "1.5 GiB"
      */
     private record ListedVolume(

@@ -101,8 +101,7 @@ final class LeaseReclaim {
         var request =
                 ReclaimLeasesRequest.newBuilder()
                         .setSession(server.session())
-                        .setServerIncarnation(server.incarnation())
-                        .setByContents(true);
+                        .setServerIncarnation(server.incarnation());
         for (Held lease : leases) {
             request.addLeases(
                     ReclaimedLease.newBuilder()

@@ -664,7 +664,6 @@ public final class MetadataSession implements AutoCloseable {
             RenewRequest request =
                     s.renewal(listener.writeBackProgress())
                             .setResumable(resumable)
-                            .setProvisionalPins(true)
                             .setReport(listener.report())
                             .build();
             RenewReply reply =

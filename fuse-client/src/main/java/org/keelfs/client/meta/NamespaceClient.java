@@ -54,7 +54,6 @@ public record NamespaceClient(
                                 .setParent(parent.value())
                                 .setName(bytes)
                                 .setLayout(withLayout)
-                                .setAcceptsPermissions(true)
                                 .build(),
                 onArrival);
     }
@@ -63,12 +62,7 @@ public record NamespaceClient(
         settle.run();
         return session.call(
                 Rpcs.GET_INODE,
-                id ->
-                        GetInodeRequest.newBuilder()
-                                .setSession(id)
-                                .setInode(inode.value())
-                                .setAcceptsPermissions(true)
-                                .build(),
+                id -> GetInodeRequest.newBuilder().setSession(id).setInode(inode.value()).build(),
                 onArrival);
     }
 
@@ -80,10 +74,7 @@ public record NamespaceClient(
             ReadDirectoryRequest.Builder request, Consumer<ReadDirectoryReply> onArrival) {
         LockOrder.beforeWait(WaitRank.OTHER_MOUNT);
         settleOne.accept(new InodeId(request.getInode()));
-        return session.call(
-                Rpcs.READ_DIRECTORY,
-                id -> request.setSession(id).setAcceptsPermissions(true).build(),
-                onArrival);
+        return session.call(Rpcs.READ_DIRECTORY, id -> request.setSession(id).build(), onArrival);
     }
 
     public StatfsReply statfs() {

@@ -136,10 +136,7 @@ public final class RestartedServer {
     private @Nullable ResumeReply step(
             Rpc<ResumeRequest, ResumeReply> method, Collection<InodeId> inodes) {
         var request =
-                ResumeRequest.newBuilder()
-                        .setSession(session.id)
-                        .setServerIncarnation(incarnation)
-                        .setByContents(true);
+                ResumeRequest.newBuilder().setSession(session.id).setServerIncarnation(incarnation);
         inodes.stream()
                 .limit(MessageLimits.RESUMED_MAX)
                 .forEach(inode -> request.addInodes(inode.value()));
@@ -154,19 +151,6 @@ public final class RestartedServer {
      *     process
      */
     public <Q extends Message, R extends Message> @Nullable R ask(Rpc<Q, R> method, Q question) {
-        return ask(method, question, false);
-    }
-
-    /**
-     * Like {@link #ask}, but also returns null if a server of an older release refuses the call.
-     */
-    public <Q extends Message, R extends Message> @Nullable R askUnlessRefused(
-            Rpc<Q, R> method, Q question) {
-        return ask(method, question, true);
-    }
-
-    private <Q extends Message, R extends Message> @Nullable R ask(
-            Rpc<Q, R> method, Q question, boolean optional) {
         RetryPauses.Series retries = pauses.begin();
         while (isThere()) {
             try {
@@ -186,9 +170,7 @@ public final class RestartedServer {
                     onGone.accept(session);
                     return null;
                 }
-                if (optional && e.status() == RpcStatus.REFUSED) {
-                    return null;
-                }
+
                 LOG.debug("Reclaiming: {}, trying again", e.getMessage());
             } catch (FsException e) {
                 if (e.errno() == Errno.EINTR) {

@@ -5,6 +5,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.Release;
 import org.keelfs.rpc.RpcCaller;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcStatus;
@@ -97,9 +98,10 @@ final class SessionOpener {
                         "metadata server, OPEN_SESSION");
 
             } catch (RpcException e) {
-                // No majority is reachable. A running mount waits for one, but a command reports
-                // it.
-                if (e.status() == RpcStatus.NOT_LEADER && volumeId == 0) {
+                // A running mount waits for a majority or an upgrade, but a command reports that.
+                if (volumeId == 0
+                        && (e.status() == RpcStatus.NOT_LEADER
+                                || Release.awaitsUpgrade(e.getMessage()))) {
                     throw new FsException(Errno.EIO, String.valueOf(e.getMessage()), e);
                 }
                 if (!ServerReplies.isRetryable(e.status()) || limit.isOver(deadlineNs)) {

@@ -20,6 +20,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.PauseDetector;
 import org.keelfs.base.Plural;
+import org.keelfs.base.Release;
 import org.keelfs.client.activity.AccessLog;
 import org.keelfs.client.activity.Activity;
 import org.keelfs.client.activity.AuditedFileSystem;
@@ -75,6 +76,7 @@ import org.keelfs.wire.proto.MetadataProto.NewestKeys;
 import org.keelfs.wire.proto.MetadataProto.Recall;
 import org.keelfs.wire.proto.MetadataProto.Replica;
 import org.keelfs.wire.proto.MetadataProto.Revocation;
+import org.keelfs.wire.proto.MetadataProto.UpgradeTurnRequest;
 import org.keelfs.wire.proto.PeopleProto.NamedId;
 import org.keelfs.wire.proto.PeopleProto.ResolveNamesRequest;
 import org.slf4j.Logger;
@@ -417,9 +419,9 @@ public final class ClientStack implements AutoCloseable {
         }
     }
 
-    /** Returns the result of {@link RpcTransport#quicFailure}. */
-    public @Nullable String quicFailure() {
-        return transport.quicFailure();
+    /** Returns the result of {@link RpcTransport#hiddenFailure}. */
+    public @Nullable String hiddenFailure() {
+        return transport.hiddenFailure();
     }
 
     /** Returns the steps with which this process passes its session to a successor. */
@@ -446,6 +448,12 @@ public final class ClientStack implements AutoCloseable {
                         LOG.warn("Cannot lock {}: {}", config.stateDir(), e.toString());
                     }
                 });
+    }
+
+    /** Returns a line about a server that must be upgraded before this release may serve, or "". */
+    String awaitedUpgrade() {
+        var request = UpgradeTurnRequest.newBuilder().setRelease(Release.VERSION).build();
+        return session.call(Rpcs.UPGRADE_TURN, _ -> request).getWaitsFor();
     }
 
     /** The number by which the metadata server identifies the volume. */

@@ -89,10 +89,7 @@ final class ResumeGate {
         }
     }
 
-    /**
-     * Returns the nodes that the mount has yet to reach. The list is empty if the server is too old
-     * to support the request.
-     */
+    /** Returns the nodes that the mount has yet to reach. */
     private List<Replica> ask(RestartedServer server, Set<Integer> reached) {
         List<DirtyChunk> chunks =
                 data.dirtyInodes().stream()
@@ -116,7 +113,7 @@ final class ResumeGate {
                         .addAllChunks(chunks)
                         .addAllReached(
                                 reached.stream().limit(MessageLimits.NEEDED_NODES_MAX).toList());
-        NeededNodesReply reply = server.askUnlessRefused(Rpcs.NEEDED_NODES, request.build());
+        NeededNodesReply reply = server.ask(Rpcs.NEEDED_NODES, request.build());
         return reply == null ? List.of() : reply.getNodesList();
     }
 

@@ -166,8 +166,7 @@ public final class Successor {
         }
         if (adopts || purpose == Supervisor.Purpose.STANDBY) {
             MountHeads.requireSameSettings(head, config);
-            opened = open();
-            // Also proves that this release understands the record.
+            opened = openStandby(); // Also proves that this release understands the record.
             var _ = record.peek();
             // Loads the code that the takeover needs first, while applications still run.
             FsException.require(adapter.isConnected(), Errno.ENOTCONN, "the mount has ended");
@@ -229,6 +228,17 @@ public final class Successor {
             throw new FsException(
                     Errno.ENODEV,
                     "the volume '" + config.volume() + "' is not the one that was mounted");
+        }
+        return mount;
+    }
+
+    /** Leaves the mount to its running process while this release would wait for older servers. */
+    private Mount openStandby() {
+        Mount mount = open();
+        String awaited = mount.stack().awaitedUpgrade();
+        if (!awaited.isEmpty()) {
+            mount.stack().abandon();
+            throw new FsException(Errno.ETIMEDOUT, Printable.of(awaited));
         }
         return mount;
     }

@@ -270,7 +270,7 @@ public final class NodeConnections implements AutoCloseable {
         for (NodeId node : nodes) {
             Dialed dialed = links.get(node);
             if (failure == null && dialed != null) {
-                failure = dialed.link.quicFailure();
+                failure = dialed.link.hiddenFailure();
             }
             names.add(
                     dialed == null

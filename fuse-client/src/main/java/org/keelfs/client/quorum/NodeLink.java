@@ -219,9 +219,9 @@ final class NodeLink {
         return client.address();
     }
 
-    /** Returns the result of {@link RpcClient#quicFailure}. */
-    @Nullable String quicFailure() {
-        return client.quicFailure();
+    /** Returns the result of {@link RpcClient#hiddenFailure}. */
+    @Nullable String hiddenFailure() {
+        return client.hiddenFailure();
     }
 
     /** Returns the underlying client, for frames that need neither flow control nor batching. */

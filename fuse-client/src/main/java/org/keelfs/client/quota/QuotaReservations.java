@@ -151,12 +151,6 @@ final class QuotaReservations {
     private Reservation reserve(Call call, Search search, Usage amount, boolean isGrowth) {
         ledger.onWanted(amount);
         boolean isLarge = QuotaLedger.isLarge(amount) && !search.reservations(false).isEmpty();
-        if (isLarge) {
-            // A server of release 0.2.0 does not check the command against quotas, so the figures
-            // must be fresh.
-            call.beforeWait(WaitRank.SERVER);
-            var _ = search.reservations(true);
-        }
         boolean hasFreed = false;
         for (int round = 0; ; round++) {
             List<QuotaBalance> reservations = search.reservations(round > 0);

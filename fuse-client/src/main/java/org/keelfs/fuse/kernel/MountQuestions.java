@@ -31,9 +31,12 @@ public final class MountQuestions {
                         answer.address(0, ANSWER_BYTES_MAX),
                         ANSWER_BYTES_MAX);
         if (bytes < 0) {
-            throw new FsException(
-                    Errno.of(Libc.errno()),
-                    "%s does not respond: %s".formatted(mountPoint, Libc.error()));
+            Errno errno = Errno.of(Libc.errno());
+            String why =
+                    errno == Errno.ENODATA || errno == Errno.EOPNOTSUPP
+                            ? "it uses the adapter jnr, or it is a bind mount of a subdirectory; name the original mount point instead"
+                            : Libc.error();
+            throw new FsException(errno, "%s does not respond: %s".formatted(mountPoint, why));
         }
         var text = new byte[(int) bytes];
         answer.bytes().get(0, text);

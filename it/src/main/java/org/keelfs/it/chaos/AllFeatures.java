@@ -256,7 +256,7 @@ final class AllFeatures implements AutoCloseable {
                     .forEach(
                             name ->
                                     owner.require(
-                                            "snapshot delete %s --volume %s"
+                                            "snapshot remove %s --volume %s"
                                                     .formatted(name, volume.name())));
         }
         var _ =

@@ -100,7 +100,7 @@ final class SnapshotWorkload implements ChaosWorkload {
         // A command that has failed may have left a snapshot too.
         for (String name : names(worker)) {
             if (!kept.containsKey(name)) {
-                Shell.Result result = worker.keelfs(List.of("snapshot", "delete", name));
+                Shell.Result result = worker.keelfs(List.of("snapshot", "remove", name));
                 if (result.exitCode() != ExitCode.NOT_FOUND) {
                     requireAllowed(worker, result);
                 }
@@ -169,7 +169,7 @@ final class SnapshotWorkload implements ChaosWorkload {
     @Override
     public void check(ChaosWorker fresh, List<Integer> rounds) {
         kept.keySet().forEach(name -> compare(fresh, name));
-        names(fresh).forEach(name -> fresh.keelfs(List.of("snapshot", "delete", name)).orThrow());
+        names(fresh).forEach(name -> fresh.keelfs(List.of("snapshot", "remove", name)).orThrow());
         Cluster.await(
                 ChaosCluster.STEP_TIMEOUT,
                 "the end of the deletion of the snapshots",

@@ -4,7 +4,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Queue;
@@ -38,7 +37,6 @@ public final class ScaleRun {
     private static final int LEASES = 1_000_000;
     private static final int LEASED_FILES = 20_000;
     private static final int REPLACED_NODES = 20;
-    private static final int RANDOM_SETS_MAX = 1_000_000;
 
     private final LargeCluster large;
     private final Cluster cluster;
@@ -65,13 +63,6 @@ public final class ScaleRun {
         System.out.println(
                 "after %d nodes were lost and replaced in turn: %s"
                         .formatted(REPLACED_NODES, model));
-        if (args[6].equals("random")) {
-            placed = new PlacementModel(nodes, 1).writeAtRandom(Math.min(chunks, RANDOM_SETS_MAX));
-            System.out.printf(
-                    Locale.ROOT,
-                    "as release 0.1.0: %,d replica sets%n",
-                    new HashSet<>(placed).size());
-        }
         if (sessions == 0) {
             return;
         }

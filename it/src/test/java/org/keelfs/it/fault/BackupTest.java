@@ -150,7 +150,7 @@ final class BackupTest {
             Path file = backup(cluster);
             cluster.admin("snapshot", "create", "hourly").orThrow();
             cluster.shell(change, SHELL).orThrow();
-            cluster.admin("snapshot", "delete", "hourly").orThrow();
+            cluster.admin("snapshot", "remove", "hourly").orThrow();
             Cluster.await(
                     SHELL,
                     "the deletion",

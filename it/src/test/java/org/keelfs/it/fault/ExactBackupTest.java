@@ -54,7 +54,7 @@ final class ExactBackupTest {
                     await '[ -s counted ]'; model >before; first=$(tail -1 counted)
                     exits 0 admin metadata backup backup --json; last=$(tail -1 counted); says '"exact" *: *true'
 
-                    work 90; disks 1; poke $A/big; rm -r $A/clone $A/packed $A/d2; admin pack run; admin snapshot delete s; is "$(ls $M/.snapshots)" ""
+                    work 90; disks 1; poke $A/big; rm -r $A/clone $A/packed $A/d2; admin pack run; admin snapshot remove s; is "$(ls $M/.snapshots)" ""
                     alice put pass page --volume diary; exits 0 admin volume remove doomed --yes; says 'backups hold'
                     $KEELFS pki issue thief=client --pki $D/pki; admin cluster revoke thief --force
                     admin node drain node1; touch stop; wait $load; shows '1 backup holds [1-9].*MiB'; shows 'deleted chunks waiting 0'

@@ -1,7 +1,6 @@
 package org.keelfs.it.release;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
@@ -10,6 +9,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import javax.tools.ToolProvider;
@@ -31,7 +31,9 @@ import org.keelfs.it.cluster.Tags;
 @Timeout(value = 960, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 final class ReleaseScriptsTest {
     private static final Duration RUN = Duration.ofMinutes(15);
-    private static final Pattern VERSION = Pattern.compile("(?<=int VERSION = )[0-9]+");
+    private static final Pattern LAST_RELEASE =
+            Pattern.compile(
+                    "new KnownRelease\\(\"[0-9.]+\", ([0-9]+)(, [0-9]+, [0-9]+\\))(?=\\);)");
 
     @TempDir(factory = ClusterDirectory.class)
     Path directory;
@@ -62,7 +64,7 @@ final class ReleaseScriptsTest {
 
     @ParameterizedTest
     @MethodSource("org.keelfs.it.release.KeptStoresTest#archives")
-    void aClusterStartsOnTheKeptStoresAndOnTheirBackup(Path archive) {
+    void threeMetadataServersStartOnTheKeptStoresAndOnTheirBackup(Path archive) {
         cluster.script("kept-stores", List.of("check", archive.toString()), RUN).orThrow();
     }
 
@@ -85,7 +87,7 @@ final class ReleaseScriptsTest {
     void anUpgradeThatSkipsAProtocolFails() throws IOException {
         Shell.Result result = upgradeBy(2);
         assertEquals(1, result.exitCode(), result.toString());
-        assertTrue(result.errors().contains("is too old for this side"), result.toString());
+        assertTrue(result.errors().contains("is too old for 99.2.0"), result.toString());
     }
 
     @Test
@@ -107,18 +109,17 @@ final class ReleaseScriptsTest {
                 Files.readString(
                         Path.of(
                                 System.getProperty("keelfs.root", "."),
-                                "common/src/main/java/org/keelfs/rpc/Handshake.java"));
-        int later =
-                Integer.parseInt(
-                                VERSION.matcher(source).results().findFirst().orElseThrow().group())
-                        + versions;
-        String raised = VERSION.matcher(source).replaceFirst(Integer.toString(later));
-        String changed =
-                raised.replaceFirst(
-                        "(?<=int OLDEST_VERSION = )[0-9]+", Integer.toString(later - 1));
-        assertNotEquals(source, changed);
+                                "common/src/main/java/org/keelfs/base/KnownRelease.java"));
+        MatchResult last = LAST_RELEASE.matcher(source).results().findFirst().orElseThrow();
+        var rows = new StringBuilder();
+        for (int i = 1; i <= versions; i++) {
+            rows.append(
+                    ", new KnownRelease(\"99.%d.0\", %d%s"
+                            .formatted(i, Integer.parseInt(last.group(1)) + i, last.group(2)));
+        }
+        String changed = new StringBuilder(source).insert(last.end(), rows).toString();
         Path classes = Files.createDirectory(directory.resolve("later"));
-        Path file = Files.writeString(classes.resolve("Handshake.java"), changed);
+        Path file = Files.writeString(classes.resolve("KnownRelease.java"), changed);
         String[] options = {
             "-proc:none",
             "-cp",

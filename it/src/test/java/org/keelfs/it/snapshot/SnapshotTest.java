@@ -255,7 +255,7 @@ while not os.path.exists(os.environ["TWINS"] + "/stop"):
                 cluster.admin("du", ".snapshots/by-hand")
                         .errors()
                         .contains("snapshots keep no sums"));
-        cluster.admin("snapshot", "delete", "by-hand").orThrow();
+        cluster.admin("snapshot", "remove", "by-hand").orThrow();
         sh("fails 'No such file' ls .snapshots/by-hand");
     }
 }

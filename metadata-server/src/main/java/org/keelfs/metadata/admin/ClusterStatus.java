@@ -274,10 +274,10 @@ public final class ClusterStatus {
         NodeReport report = node.report();
         boolean alive = nodes.isAlive(row.id(), nowNs);
         long maintainedMs = row.maintainedUntilMs() - clock.wallNs() / 1_000_000;
-        var status = NodeStatus.newBuilder().setFileSystemId(report.fileSystemId());
-        if (report.storedBytes() instanceof Long storedBytes) {
-            status.setStoredBytes(storedBytes);
-        }
+        var status =
+                NodeStatus.newBuilder()
+                        .setFileSystemId(report.fileSystemId())
+                        .setStoredBytes(report.storedBytes());
         if (node.unacceptedLocation() instanceof NodeRow.Location claimed) {
             status.setClaimedRack(claimed.rack()).setClaimedHostname(claimed.hostname());
         }

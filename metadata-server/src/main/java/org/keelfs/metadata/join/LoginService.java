@@ -68,9 +68,7 @@ public final class LoginService {
             if (!request.getLogin().getNewProof().isEmpty()) {
                 // Record now, because the change takes effect even if the certificate is refused.
                 record.run();
-                return admit(request, user).toBuilder()
-                        .setEndedLogins(request.getLogin().getEndsLogins())
-                        .build();
+                return admit(request, user).toBuilder().build();
             }
             JoinReply reply = admit(request, user);
             record.run();

@@ -97,13 +97,10 @@ public record ClusterMetrics(Monitor monitor) {
 
     private Stream<Sample> clusterSpace() {
         var space = SpaceReport.of(monitor.status());
-        var samples = new ArrayList<Sample>();
-        samples.add(new Sample(space.totalBytes(), "total"));
-        samples.add(new Sample(space.freeBytes(), "free"));
-        if (space.storedBytes() instanceof Long storedBytes) {
-            samples.add(new Sample(storedBytes, "stored"));
-        }
-        return samples.stream();
+        return Stream.of(
+                new Sample(space.totalBytes(), "total"),
+                new Sample(space.freeBytes(), "free"),
+                new Sample(space.storedBytes(), "stored"));
     }
 
     private Stream<Sample> nodes(ToDoubleFunction<NodeStatus> value) {

@@ -12,7 +12,7 @@ import org.keelfs.wire.MessageLimits;
  *
  * @param release its version, or empty if it has not reported one yet
  * @param fileSystemId equal for nodes that share a file system; 0 if unknown
- * @param storedBytes size of its replicas and fragments, or null if it has not reported that
+ * @param storedBytes size of its replicas and fragments
  * @param chunks number of replicas that it has
  * @param trafficBytes bytes sent and received
  * @param lastScrubMs end of the last complete scrub, in milliseconds since 1970, or 0 if there was
@@ -33,7 +33,7 @@ public record NodeReport(
         long totalBytes,
         long freeBytes,
         long fileSystemId,
-        @Nullable Long storedBytes,
+        long storedBytes,
         long chunks,
         long trafficBytes,
         long lastScrubMs,
@@ -54,7 +54,7 @@ public record NodeReport(
                 totalBytes,
                 freeBytes,
                 0,
-                null,
+                0,
                 chunks,
                 0,
                 0,

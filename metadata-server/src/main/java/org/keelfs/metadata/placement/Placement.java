@@ -102,8 +102,8 @@ public final class Placement {
     }
 
     /**
-     * Returns a member that has the same certificate as another one, or null. Release 0.2.0 could
-     * make such sets. A dead member is preferred, and then the older store.
+     * Returns a member that has the same certificate as another one, or null. Release 0.2.0 has
+     * stored such sets. A dead member is preferred, and then the older store.
      */
     public static @Nullable Candidate duplicate(List<Candidate> members) {
         return members.stream()

@@ -35,8 +35,6 @@ import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.QuotaCodec;
 import org.keelfs.wire.proto.QuotaProto.QuotaNoticeRequest;
-import org.keelfs.wire.proto.QuotaProto.QuotaTurnReply;
-import org.keelfs.wire.proto.QuotaProto.QuotaTurnRequest;
 import org.keelfs.wire.proto.QuotaProto.RoomReply;
 import org.keelfs.wire.proto.QuotaProto.RoomRequest;
 import org.keelfs.wire.proto.QuotaProto.SetQuotaReply;
@@ -61,16 +59,6 @@ public record QuotaService(
     public void addTo(RpcRoutes routes) {
         routes.add(Rpcs.ROOM, this::headroom);
         CallReplies.route(routes, Rpcs.SET_QUOTA, this::set);
-        routes.add(Rpcs.QUOTA_TURN, this::grantTurn);
-    }
-
-    /**
-     * Grants the turn that a mount of release 0.2.0 requests before a large call. It is granted at
-     * once, because waiting could deadlock.
-     */
-    private void grantTurn(RpcRequest rpc, QuotaTurnRequest request) {
-        var _ = sessionService.require(rpc, request.getSession());
-        rpc.reply(QuotaTurnReply.newBuilder().setGranted(!request.getEnds()).build());
     }
 
     private void headroom(RpcRequest rpc, RoomRequest request) {

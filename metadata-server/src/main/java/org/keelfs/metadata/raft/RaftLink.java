@@ -244,7 +244,6 @@ public final class RaftLink implements RaftServerRpc {
         var request =
                 RaftRequest.newBuilder()
                         .setKind(kind)
-                        .setTakesDiskHangs(true)
                         .setMessage(UnsafeByteOperations.unsafeWrap(message.toByteArray()))
                         .build();
         try {

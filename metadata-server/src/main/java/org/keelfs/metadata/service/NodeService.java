@@ -287,7 +287,7 @@ public final class NodeService {
                 plausible(request.getTotalBytes()),
                 plausible(request.getFreeBytes()),
                 request.getFileSystemId(),
-                request.hasStoredBytes() ? plausible(request.getStoredBytes()) : null,
+                plausible(request.getStoredBytes()),
                 request.getChunks(),
                 request.getTrafficBytes(),
                 request.getLastScrubMs(),

@@ -205,12 +205,11 @@ public final class ReadService {
     }
 
     /** The mode in which a session that reads this inode gets its lease. */
-    private LeaseMode modeToRead(Session session, InodeId id, boolean acceptsPermissions) {
+    private LeaseMode modeToRead(Session session, InodeId id) {
         boolean isShared = leases.sharedDirectories().onUse(session.id(), id);
         // A refused command counts as a change too, and may have named a file as its directory.
         boolean grants =
                 isShared
-                        && acceptsPermissions
                         && log.read(
                                 tables ->
                                         tables.inode(id) instanceof InodeRow row
@@ -249,10 +248,7 @@ public final class ReadService {
         }
         leases.request(
                 session.id(),
-                List.of(
-                        LeaseNeed.of(
-                                parent,
-                                modeToRead(session, parent, request.getAcceptsPermissions()))),
+                List.of(LeaseNeed.of(parent, modeToRead(session, parent))),
                 waiter(rpc, _ -> lookupUnderLease(rpc, session, request)));
     }
 
@@ -263,7 +259,7 @@ public final class ReadService {
         }
         neighbours.onShown(new InodeId(request.getParent()), entry(request));
         InodeId id = found.row().id();
-        LeaseMode mode = modeToRead(session, id, request.getAcceptsPermissions());
+        LeaseMode mode = modeToRead(session, id);
         LeaseState lease =
                 isDirect(id) ? LeaseState.none(id) : leases.tryGrant(session.id(), id, mode);
         if (lease != null) {
@@ -414,7 +410,7 @@ public final class ReadService {
         }
         leases.request(
                 session.id(),
-                List.of(LeaseNeed.of(id, modeToRead(session, id, request.getAcceptsPermissions()))),
+                List.of(LeaseNeed.of(id, modeToRead(session, id))),
                 waiter(rpc, states -> replyInode(rpc, session, states.getFirst())));
     }
 
@@ -685,7 +681,7 @@ public final class ReadService {
         }
         leases.request(
                 session.id(),
-                List.of(LeaseNeed.of(id, modeToRead(session, id, request.getAcceptsPermissions()))),
+                List.of(LeaseNeed.of(id, modeToRead(session, id))),
                 waiter(
                         rpc,
                         states -> {

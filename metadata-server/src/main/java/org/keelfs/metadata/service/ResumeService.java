@@ -113,10 +113,7 @@ public final class ResumeService {
         leases.requireCapacity();
         List<LeaseNeed> needs =
                 writable(session, request).stream()
-                        .filter(
-                                id ->
-                                        ifBroken(session, id, request.getByContents())
-                                                != LeaseVerdict.LOST)
+                        .filter(id -> ifBroken(session, id) != LeaseVerdict.LOST)
                         .map(LeaseNeed::write)
                         .toList();
         leases.beginResume(
@@ -153,11 +150,8 @@ public final class ResumeService {
     /**
      * Returns the verdict on a lease that was broken during the suspension and is now granted
      * again.
-     *
-     * @param byContents false for a mount of version 0.2.0, which loses a file after any change to
-     *     it
      */
-    private LeaseVerdict ifBroken(Session session, InodeId id, boolean byContents) {
+    private LeaseVerdict ifBroken(Session session, InodeId id) {
         long epoch = table.suspendedAt(session.id());
         return log.read(
                 tables -> {
@@ -166,7 +160,7 @@ public final class ResumeService {
                     }
                     boolean isDirectory =
                             tables.inode(id) instanceof InodeRow row && row.isDirectory();
-                    return isDirectory || (byContents && !Suspensions.isWritten(tables, id, epoch))
+                    return isDirectory || !Suspensions.isWritten(tables, id, epoch)
                             ? LeaseVerdict.CHANGED
                             : LeaseVerdict.LOST;
                 });
@@ -187,10 +181,7 @@ public final class ResumeService {
             LeaseState held = leases.held(session.id(), id);
             LeaseVerdict verdict;
             if (held.mode().covers(claimed.getWrite() ? LeaseMode.WRITE : LeaseMode.READ)) {
-                verdict =
-                        wasBroken(session, held)
-                                ? ifBroken(session, id, request.getByContents())
-                                : LeaseVerdict.KEPT;
+                verdict = wasBroken(session, held) ? ifBroken(session, id) : LeaseVerdict.KEPT;
             } else {
                 // No other session can know an inode whose creation is still queued in this mount.
                 verdict =

@@ -231,10 +231,7 @@ public final class SessionEnds implements LeaseDriver.Port {
         long _ = epochs.draw(); // The first epoch of a term is the incarnation of the server.
         long fresh = epochs.draw();
         List<InodeId> maybeOpen =
-                session != null && session.releasesProvisionalPins()
-                        ? table.recentlyGranted(
-                                id, RECENT_LEASE_NS, MessageLimits.PROVISIONAL_PINS_MAX)
-                        : List.of();
+                table.recentlyGranted(id, RECENT_LEASE_NS, MessageLimits.PROVISIONAL_PINS_MAX);
         long nowMs = clock.wallNs() / 1_000_000;
         var _ =
                 log.submitSynced(new SuspendTransaction(id, fresh, nowMs, maybeOpen))

@@ -502,9 +502,7 @@ public final class SessionService {
             allowSuspension(session.id());
             recordSite(session.id(), request.getReport());
         }
-        if (request.getProvisionalPins()) {
-            session.allowProvisionalPins();
-        }
+
         layouts.resumeParked();
         var reply =
                 RenewReply.newBuilder()

@@ -80,7 +80,6 @@ public final class Sessions {
         private final List<RpcPeer> peers = new ArrayList<>(2);
         private final MountActivity activity;
         private int keyGeneration;
-        private boolean releasesProvisionalPins;
 
         /**
          * When the mount was last heard from, or null if that has not happened in this leader term.
@@ -121,18 +120,6 @@ public final class Sessions {
         public void onKeys(int generation, long nowNs) {
             keyGeneration = Math.max(keyGeneration, generation);
             heardNs = nowNs;
-        }
-
-        /**
-         * Notes that the mount has declared, in a renewal, that it releases provisional pins when
-         * it resumes.
-         */
-        public void allowProvisionalPins() {
-            releasesProvisionalPins = true;
-        }
-
-        public boolean releasesProvisionalPins() {
-            return releasesProvisionalPins;
         }
 
         public int keyGeneration() {

@@ -50,7 +50,7 @@ public final class StoredTables implements Tables {
     private static final byte[] ALL = {};
     private static final byte[] PRESENT = {};
 
-    /** Marks a provisional pin. Release 0.2.0 ignores the value, and sees an ordinary pin. */
+    /** Marks a provisional pin. */
     private static final byte[] PROVISIONAL = {1};
 
     /** The value under the inode of a pin whose session could read the file. Format 14. */

@@ -74,7 +74,6 @@ public final class PushService {
                                         request.reply(
                                                 PushReply.newBuilder()
                                                         .addAllReached(reached)
-                                                        .setById(true)
                                                         .setHeldUs(
                                                                 SectorFrame.microsSince(arrivedNs))
                                                         .build()));
