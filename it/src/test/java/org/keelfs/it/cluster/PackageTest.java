@@ -292,13 +292,30 @@ final class PackageTest {
             ) &
             programs=$!
             await test -s /log
+            # The first node stands for one on a host that is upgraded later.
+            first=$(keelfs node list | awk '$1 == 1 { print substr($2, length($2)) }')
+            cp -a /usr/lib/keelfs /older
+            systemctl stop keelfs-node@$first
+            systemd-run --unit other-host --uid keelfs-node /older/keelfs storage-node --config /etc/keelfs/node$first.yaml
+            keelfs status --wait-nodes 3 --heard --timeout 60
             dpkg -i /keelfs.deb 2>&1 | tee /installed
+            await sh -c 'keelfs status >/said'
+            if [ "$older" != "$(keelfs --version)" ]; then
+                grep "storage node .*node$first runs release" /installed
+                grep 'not upgraded yet: storage nodes .*node1, .*node2, .*node3. Next' /said
+                if grep restarted /installed; then exit 1; fi
+                lines=$(wc -l </log)
+                await sh -c "test \\$(wc -l </log) -gt $((lines + 10))"
+                systemctl is-active keelfs-upgrade
+            fi
+            systemctl stop other-host
+            systemctl start keelfs-node@$first
+            timeout 300 sh -c 'while systemctl is-active keelfs-upgrade; do sleep 2; done'
             lines=$(wc -l </log)
             await sh -c 'keelfs status >/said'
             if [ "$older" != "$(keelfs --version)" ]; then
                 test "$(grep -c 'not upgraded yet' /said)" = 1
-                grep 'not upgraded yet: mount .*block device disk' /said
-                for point in /data /srv; do grep "restarted $point" /installed; done
+                grep -x 'not upgraded yet: mount [^,]*block device disk[^,]*' /said
             fi
             # The older mounts first need the code for packs and snapshots when their jars are gone.
             compare() { for file in $1/{,.snapshots/before/}{plain,packed}; do cmp /model $file; done; }
