@@ -211,7 +211,7 @@ final class Handshake extends ChannelInboundHandlerAdapter {
         } else if (hello.getVersion() < OLDEST_VERSION) {
             fail(
                     RpcStatus.REFUSED,
-                    "it runs %s, which is too old for %s: stop the cluster, and upgrade all hosts"
+                    "it runs %s, which is too old for %s: upgrade its host. To skip a release, stop the cluster first"
                             .formatted(
                                     KnownRelease.ofProtocol(hello.getVersion()),
                                     KnownRelease.CURRENT.version()));

@@ -151,7 +151,7 @@ class BadPeerTest {
 CLIENT   | METADATA | -1 | UNREACHABLE | it runs release 0.3.0, and must first be upgraded to 0.4.0
 CLIENT   | NODE     | -1 | UNREACHABLE | it runs release 0.3.0, and must first be upgraded to 0.4.0
 NODE     | METADATA | -1 | UNREACHABLE | it runs release 0.3.0, and must first be upgraded to 0.4.0
-METADATA | NODE     | -2 | REFUSED     | it runs release 0.2.0, which is too old for 0.4.0: stop the cluster, and upgrade all hosts
+METADATA | NODE     | -2 | REFUSED     | it runs release 0.2.0, which is too old for 0.4.0: upgrade its host. To skip a release, stop the cluster first
 CLIENT   | METADATA |  2 | REFUSED     | it needs a later release than 0.4.0: upgrade this host
 NODE     | NODE     | -1 | OK          | ''
 METADATA | METADATA | -1 | OK          | ''
