@@ -49,7 +49,7 @@ final class LostSectorTest {
                     rm $A/again $A/moved/video; send thu --since wed; diff -r $A $T
 
                     mkdir -p $A/tree/deep; touch $A/tree/deep/f; cp bytes $A/z; mv $A/doc $A/doc2; admin snapshot create fri; admin export fri --since thu >stream
-                    truncate -s 4M stream; exits 1 admin import stream --volume copy; admin snapshot delete fri
+                    truncate -s 4M stream; exits 1 admin import stream --volume copy; admin snapshot remove fri
                     rm -r $A/tree $A/doc2 $A/moved; echo file >$A/tree; ! send sat --since thu 2>said || exit 1; says 'with --delete'
                     IMPORT=--delete send sun; diff -r $A $T; rm $A/z; send next --since sun; diff -r $A $T
                     """);
