@@ -106,6 +106,7 @@ final class TestServer implements AutoCloseable {
         Path pki = directory.resolve("pki");
         var given = new java.util.TreeMap<String, String>(SETTINGS);
         given.putAll(changed);
+        given.put("quic", "true");
         given.put("port", Integer.toString(port));
         given.put("data-dir", directory.resolve("data").toString());
         given.put("authority", pki.toString());
