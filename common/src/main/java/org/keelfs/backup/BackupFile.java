@@ -188,7 +188,9 @@ public final class BackupFile {
                 if (!NAME.matcher(entry.getName()).matches()) {
                     throw new IOException(file + " has a foreign file: " + entry.getName());
                 }
-                Files.copy(zip, directory.resolve(entry.getName()));
+                if (!entry.getName().equals(FORMAT_ENTRY)) {
+                    Files.copy(zip, directory.resolve(entry.getName()));
+                }
             }
         }
     }

@@ -11,6 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Random;
 import java.util.zip.ZipEntry;
+import java.util.zip.ZipInputStream;
 import java.util.zip.ZipOutputStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -62,8 +63,10 @@ final class BackupFileTest {
             BackupFile.pack(Files.createDirectory(directory.resolve("source")), null, out, _ -> {});
         }
         BackupFile.requireKnownFormat(file, null);
-        BackupFile.unpack(file, null, directory);
-        assertEquals("1\n", Files.readString(directory.resolve("format")));
+        try (var zip = new ZipInputStream(Files.newInputStream(file))) {
+            assertEquals("format", zip.getNextEntry().getName());
+            assertEquals('1', zip.read());
+        }
 
         try (var zip = new ZipOutputStream(Files.newOutputStream(file))) {
             zip.putNextEntry(new ZipEntry("format"));
