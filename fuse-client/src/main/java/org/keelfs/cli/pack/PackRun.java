@@ -170,7 +170,7 @@ final class PackRun {
             switch (e.errno()) {
                 case EACCES -> omit(file, Omission.REFUSED);
                 case EPERM -> omit(file, Omission.ROOT_ONLY);
-                case ENOENT, ESTALE -> omit(file, Omission.CHANGED);
+                case ENOENT, ESTALE, EBUSY -> omit(file, Omission.CHANGED);
                 case EAGAIN, EIO -> {
                     if (hasChanged(file)) {
                         omit(file, Omission.CHANGED);

@@ -156,7 +156,7 @@ final class PackStatusCommand implements Callable<Integer> {
         } catch (FsException e) {
             switch (e.errno()) {
                 case EACCES, EPERM -> sums.refusedFiles++;
-                case ENOENT, ESTALE -> {} // The file was removed during the walk.
+                case ENOENT, ESTALE, EBUSY -> {} // It is gone, or still under construction.
                 default -> throw e;
             }
         }

@@ -98,6 +98,23 @@ final class AbsentHostScenesTest {
     }
 
     @Scene("programs=0")
+    void packingLeavesOutTheFilesOfAnAbsentBuilder(Simulation run) {
+        prepare(run);
+        run.cluster().require("pack rule / --after 0s --parity 2+1 --min-size 1B");
+        laptop.mkdir("new");
+        writeWithoutSync("new/part");
+        for (int second = 0; second < 8; second++) {
+            laptop.mkdir("new/" + second);
+            VirtualTime.sleep(S);
+        }
+        try (var _ = disconnectLaptop(run)) {
+            assertFails(Errno.EBUSY, () -> desktop.read("new/part"));
+            run.cluster().require("pack run");
+            run.cluster().require("pack status /");
+        }
+    }
+
+    @Scene("programs=0")
     void aFileThatMovesBetweenNewDirectoriesStaysProtected(Simulation run) {
         prepare(run);
         InodeId top = laptop.mkdir("new");
