@@ -24,8 +24,8 @@ import org.keelfs.wire.proto.MetadataProto.UpgradeTurnRequest;
  * the order of their numbers, and clients follow all nodes. Confined to the service's executor.
  */
 public record UpgradeOrder(ServiceContext context, NodeTable nodes, MetadataGroup group) {
-    /** A node that has been down for this long is not restarting, and holds up nobody. */
-    private static final long RESTART_MS = 300_000;
+    /** As long as a node's unit may take to start. A node that stays down holds up nobody. */
+    private static final long RESTART_MS = 15 * 60_000;
 
     /** Registers the call that this service handles. */
     public void addTo(RpcRoutes routes) {
