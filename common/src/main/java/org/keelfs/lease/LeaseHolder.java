@@ -270,6 +270,11 @@ public final class LeaseHolder {
         return phase == Phase.DOWNGRADE_SENT && mode != LeaseMode.NONE ? LeaseMode.READ : mode;
     }
 
+    /** Whether the server may have processed a return of the lease. */
+    public boolean isReturnSent() {
+        return phase == Phase.RETURN_SENT || phase == Phase.DOWNGRADE_SENT;
+    }
+
     /** Whether the lease is being returned. */
     public boolean isReturning() {
         return phase != Phase.HELD;

@@ -40,6 +40,16 @@ public sealed interface LockOp {
     }
 
     /**
+     * Tell the server which locks a new process of the mount has taken over. The session keeps
+     * those, as far as it has them, and gives up its other locks, its waits and its delegation.
+     */
+    record Keep(List<RangeLock> locks) implements LockOp {
+        public Keep {
+            locks = List.copyOf(locks);
+        }
+    }
+
+    /**
      * Tell a restarted server about the session's locks.
      *
      * @param delegated whether the session has the delegation; {@code locks} is empty then

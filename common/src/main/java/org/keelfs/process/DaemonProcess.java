@@ -53,6 +53,8 @@ public final class DaemonProcess {
     private static final int SOCK_DGRAM = 2;
     private static final int SOCK_CLOEXEC = 02000000;
 
+    private static final int MFD_CLOEXEC = 1;
+
     private DaemonProcess() {}
 
     /** An action that fails with a message of one line. */
@@ -112,6 +114,17 @@ public final class DaemonProcess {
     public static void redirectOutput(int descriptor) {
         int _ = call("dup2", descriptor, STANDARD_OUTPUT);
         int _ = call("dup2", descriptor, STANDARD_ERROR);
+    }
+
+    /** Creates an empty file in memory, with memfd_create(2), and returns its descriptor. */
+    public static int createMemoryFile(String name) throws IOException {
+        try (Arena arena = Arena.ofConfined()) {
+            int descriptor = call("memfd_create", arena.allocateFrom(name), MFD_CLOEXEC);
+            if (descriptor < 0) {
+                throw new IOException("memfd_create(2) has failed");
+            }
+            return descriptor;
+        }
     }
 
     /** Closes an inherited descriptor. */

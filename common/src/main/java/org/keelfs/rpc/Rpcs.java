@@ -55,6 +55,8 @@ import org.keelfs.wire.proto.MetadataProto.CertificatesRequest;
 import org.keelfs.wire.proto.MetadataProto.ChangeNodeRequest;
 import org.keelfs.wire.proto.MetadataProto.ChunkReportReply;
 import org.keelfs.wire.proto.MetadataProto.ChunkReportRequest;
+import org.keelfs.wire.proto.MetadataProto.ClaimSessionReply;
+import org.keelfs.wire.proto.MetadataProto.ClaimSessionRequest;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionReply;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionRequest;
 import org.keelfs.wire.proto.MetadataProto.DashboardReply;
@@ -131,6 +133,8 @@ import org.keelfs.wire.proto.MetadataProto.StatusReply;
 import org.keelfs.wire.proto.MetadataProto.StatusRequest;
 import org.keelfs.wire.proto.MetadataProto.SubmitReply;
 import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
+import org.keelfs.wire.proto.MetadataProto.TakeOverReply;
+import org.keelfs.wire.proto.MetadataProto.TakeOverRequest;
 import org.keelfs.wire.proto.MetadataProto.UpgradeTurnReply;
 import org.keelfs.wire.proto.MetadataProto.UpgradeTurnRequest;
 import org.keelfs.wire.proto.MetadataProto.VolumeReply;
@@ -310,6 +314,26 @@ public final class Rpcs {
                     "RESUME",
                     ResumeRequest.class,
                     ResumeReply.class,
+                    toMetadataServer(CLIENT, PERSON),
+                    ROUTINE);
+
+    /** Describes the WRITE leases and the pins of a session to the process that continues it. */
+    public static final Rpc<TakeOverRequest, TakeOverReply> TAKE_OVER =
+            declare(
+                    298,
+                    "TAKE_OVER",
+                    TakeOverRequest.class,
+                    TakeOverReply.class,
+                    toMetadataServer(CLIENT, PERSON),
+                    ROUTINE);
+
+    /** Reserves a session for the spool that its mount has left. */
+    public static final Rpc<ClaimSessionRequest, ClaimSessionReply> CLAIM_SESSION =
+            declare(
+                    299,
+                    "CLAIM_SESSION",
+                    ClaimSessionRequest.class,
+                    ClaimSessionReply.class,
                     toMetadataServer(CLIENT, PERSON),
                     ROUTINE);
 

@@ -36,6 +36,7 @@ public final class LockCodec {
                                     .setLock(encode(cancel.range()))
                                     .setWaiter(cancel.waiter()));
             case LockOp.HandOver handOver -> request.setHandOver(set(handOver.locks(), false));
+            case LockOp.Keep keep -> request.setKeep(set(keep.locks(), false));
             case LockOp.Reclaim reclaim ->
                     request.setReclaim(set(reclaim.locks(), reclaim.delegated()));
         }
@@ -68,6 +69,7 @@ public final class LockCodec {
                             decode(session, request.getCancel().getLock()),
                             request.getCancel().getWaiter());
             case HAND_OVER -> new LockOp.HandOver(locks(session, request.getHandOver()));
+            case KEEP -> new LockOp.Keep(locks(session, request.getKeep()));
             case RECLAIM ->
                     new LockOp.Reclaim(
                             locks(session, request.getReclaim()),

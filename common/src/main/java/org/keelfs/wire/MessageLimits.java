@@ -30,11 +30,11 @@ public final class MessageLimits {
     /** Inodes of one BEGIN_RESUME: twice the commands of a full queue. */
     public static final int RESUMED_MAX = 32_768;
 
-    /** Files whose locks, or whose WRITE lease, a mount can keep when its process crashes. */
-    public static final int ESTATE_FILES_MAX = 8_192;
+    /** The inodes in one TAKE_OVER. */
+    public static final int TAKEN_OVER_MAX = 4_096;
 
-    /** The size of the encoded locks of those files, which is enough for about 60,000 ranges. */
-    public static final int ESTATE_LOCK_BYTES_MAX = 3_000_000;
+    /** The pins that TAKE_OVER lists. Further ones last until the session ends. */
+    public static final int KEPT_PINS_MAX = 100_000;
 
     /** Provisional pins of one session. One log record creates them, and one reply lists them. */
     public static final int PROVISIONAL_PINS_MAX = 4_096;

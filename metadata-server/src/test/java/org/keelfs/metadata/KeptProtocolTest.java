@@ -32,7 +32,8 @@ import org.keelfs.schema.QuotaAccount;
 /**
  * The numbers of calls, fields, constants and key prefixes keep their meaning for ever. The kept
  * list only grows: a release appends {@code target/protocol.txt} of this module to it. Only a line
- * on a call may be marked as retired, because everything else may be stored.
+ * on a call, or on the handover of a mount, may be marked as retired, because everything else may
+ * be stored.
  */
 final class KeptProtocolTest {
     private static final Path MODULE =
@@ -42,7 +43,9 @@ final class KeptProtocolTest {
 
     private static final String RETIRED = "retired ";
 
-    private static final Pattern OF_CALL = Pattern.compile("(Rpc|[\\w.]+(Request|Reply)) [0-9]+ ");
+    private static final Pattern OF_CALL =
+            Pattern.compile(
+                    "(Rpc|[\\w.]+(Request|Reply|Estate|EstateLocks|InheritedLease|ReleasedSession|InodeInUse|OwnedValues|LocksOfInode|LockingHandle)) [0-9]+ ");
 
     private final Set<String> present = new TreeSet<>();
 

@@ -20,6 +20,7 @@ import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.host.SystemdServices;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.client.api.FileServer;
 
 /**
  * Manages the NFS server of this host, NFS-Ganesha, which acts as a gateway to Keelfs mounts. It
@@ -201,7 +202,8 @@ record NfsServer(List<NfsExport> exports, @Nullable Path recoveryDir) {
                 + PROGRAM
                 + " -F -L STDERR -f "
                 + CONFIGURATION
-                + " -p /run/keelfs-nfs.pid";
+                + " -p "
+                + FileServer.NFS_PID_FILE;
     }
 
     private void writeUnits(List<NfsExport> before) throws IOException, InterruptedException {

@@ -9,6 +9,9 @@ public enum FileServer {
     SAMBA("smbd([\\[:-].*)?"),
     NFS_GANESHA("ganesha\\.nfsd");
 
+    /** Names the NFS server that {@code keelfs nfs} has started. */
+    public static final String NFS_PID_FILE = "/run/keelfs-nfs.pid";
+
     private final String names;
 
     FileServer(String names) {

@@ -3,16 +3,26 @@ package org.keelfs.client.cache;
 import com.github.benmanes.caffeine.cache.Cache;
 import com.github.benmanes.caffeine.cache.Caffeine;
 import com.github.benmanes.caffeine.cache.RemovalCause;
+import com.google.protobuf.ByteString;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiFunction;
 import java.util.function.BinaryOperator;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.BoundedMap;
+import org.keelfs.client.restart.Fact;
+import org.keelfs.client.restart.MountRecord;
+import org.keelfs.client.restart.MountRecord.Cell;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
+import org.keelfs.wire.AttributesCodec;
+import org.keelfs.wire.proto.RestartProto.SeenName;
 
 /**
  * The mount's cache of attributes, xattrs and directory entries, which saves round trips to the
@@ -63,7 +73,10 @@ public final class MetadataCache {
      */
     private final Map<InodeId, LastSeen> lastSeen = BoundedMap.lru(LAST_SEEN_MAX);
 
-    private final Cache<InodeId, Attributes> removed;
+    private final Cache<InodeId, RemovedInode> removed;
+    private final MountRecord record;
+
+    private record RemovedInode(Attributes last, Cell recorded) {}
 
     /**
      * The directory entry at which an inode was last seen. It may be out of date, so it serves only
@@ -75,8 +88,10 @@ public final class MetadataCache {
      * @param inodesMax inodes to cache: about 400 bytes each here, and 600 more with entry, lease
      *     and state
      * @param directoriesMax directories to cache
+     * @param record keeps the removed inodes for a successor
      */
-    public MetadataCache(long inodesMax, long directoriesMax) {
+    public MetadataCache(long inodesMax, long directoriesMax, MountRecord record) {
+        this.record = record;
         this.inodes = bounded(inodesMax).build();
         this.extras =
                 Caffeine.newBuilder()
@@ -85,7 +100,17 @@ public final class MetadataCache {
                         .evictionListener((inode, _, _) -> dropExtras(inode))
                         .executor(Runnable::run)
                         .build();
-        this.removed = bounded(REMOVED_MAX).build();
+        this.removed =
+                bounded(REMOVED_MAX)
+                        .removalListener(
+                                (@Nullable InodeId _,
+                                        @Nullable RemovedInode gone,
+                                        RemovalCause _) -> {
+                                    if (gone != null) {
+                                        gone.recorded.clear();
+                                    }
+                                })
+                        .build();
         this.directories =
                 bounded(directoriesMax)
                         .removalListener(
@@ -157,23 +182,47 @@ public final class MetadataCache {
 
     /** Remembers an inode that this mount removed, with link count 0. */
     public void sawRemoved(Attributes last) {
-        removed.put(last.inode(), last.withLinkCount(0));
-    }
-
-    /** The last attributes of all inodes that this mount has removed recently. */
-    public List<Attributes> allRemoved() {
-        return List.copyOf(removed.asMap().values());
+        Cell cell = record.cell();
+        cell.set(new Fact.Removed(AttributesCodec.encode(last)));
+        removed.put(last.inode(), new RemovedInode(last.withLinkCount(0), cell));
     }
 
     /** Returns the last attributes of an inode that this mount removed recently, or null. */
     public @Nullable Attributes removed(InodeId inode) {
-        return removed.getIfPresent(inode);
+        return removed.getIfPresent(inode) instanceof RemovedInode known ? known.last : null;
     }
 
     public void sawAt(InodeId inode, InodeId parent, Name name) {
         synchronized (lastSeen) {
             lastSeen.put(inode, new LastSeen(parent, name));
         }
+    }
+
+    /** Remembers a name that {@link #namesOf} has returned in another process. */
+    public void sawAt(SeenName seen) {
+        sawAt(
+                new InodeId(seen.getInode()),
+                new InodeId(seen.getParent()),
+                Name.of(seen.getName().toByteArray()));
+    }
+
+    /** The last known names of these inodes and of their ancestors. */
+    public List<SeenName> namesOf(Collection<InodeId> inodes) {
+        Set<InodeId> named = new HashSet<>();
+        List<SeenName> names = new ArrayList<>();
+        for (InodeId inode : inodes) {
+            for (InodeId at = inode;
+                    named.add(at) && lastSeen(at) instanceof LastSeen seen;
+                    at = seen.parent) {
+                names.add(
+                        SeenName.newBuilder()
+                                .setInode(at.value())
+                                .setParent(seen.parent.value())
+                                .setName(ByteString.copyFrom(seen.name.bytes()))
+                                .build());
+            }
+        }
+        return names;
     }
 
     public @Nullable LastSeen lastSeen(InodeId inode) {

@@ -22,6 +22,8 @@ import org.keelfs.base.FsException;
 import org.keelfs.buffer.BufferPool;
 import org.keelfs.client.pack.PackReader;
 import org.keelfs.client.quorum.ChunkIo;
+import org.keelfs.client.restart.SharedPages;
+import org.keelfs.client.restart.SharedPages.DirtyPage;
 import org.keelfs.crypto.SectorCipher;
 import org.keelfs.crypto.VolumeKeys;
 import org.keelfs.model.InodeId;
@@ -61,6 +63,21 @@ public final class BufferedFileData implements FileData, AutoCloseable {
     private final SharedSectors shared;
     private final DataStatistics statistics;
     private final ScheduledFuture<?> ticker;
+    private final DirtyPermits dirtyPermits;
+
+    /** One permit for each further dirty page. */
+    private static final class DirtyPermits extends Semaphore {
+        private static final long serialVersionUID = 1L;
+
+        DirtyPermits(int pages) {
+            super(pages, true);
+        }
+
+        /** Takes a permit even if none is left, because a predecessor may have had more. */
+        void overdraw() {
+            reducePermits(1);
+        }
+    }
 
     /**
      * Creates the cache and starts its periodic tick.
@@ -71,6 +88,7 @@ public final class BufferedFileData implements FileData, AutoCloseable {
      *     take a lock of an operation
      * @param workers starts a virtual thread for each task; tasks may block
      * @param timer runs the short periodic ticks
+     * @param memory holds the pages, so that the dirty ones outlive this process
      */
     public BufferedFileData(
             DataConfig config,
@@ -78,11 +96,12 @@ public final class BufferedFileData implements FileData, AutoCloseable {
             VolumeKeys keys,
             Predicate<InodeId> placeable,
             Executor workers,
-            ScheduledExecutorService timer) {
+            ScheduledExecutorService timer,
+            SharedPages memory) {
         this.config = config;
         this.io = io;
-        var pool = new PagePool(config.pagesMax());
-        var dirtyPermits = new Semaphore(config.dirtyPagesMax(), true);
+        var pool = new PagePool(config.pagesMax(), memory);
+        this.dirtyPermits = new DirtyPermits(config.dirtyPagesMax());
         this.statistics = new DataStatistics(pool, dirtyPermits, config.dirtyPagesMax());
         this.parts =
                 new DataParts(
@@ -120,6 +139,34 @@ public final class BufferedFileData implements FileData, AutoCloseable {
     @Override
     public SharedSectors shared() {
         return shared;
+    }
+
+    /** Takes over the dirty pages of the previous process. Runs before the cache is used. */
+    public void inherit() {
+        var superseded = new PageList(0);
+        for (DirtyPage page : parts.pool().inherit()) {
+            FilePages file = files.pages(page.inode());
+            try (var _ = file.lock.hold()) {
+                if (file.inherit(page.sector(), page.page()) instanceof PageBlock block) {
+                    parts.cache().add(block);
+                    dirtyPermits.overdraw();
+                } else {
+                    parts.pool().unlabel(page.page());
+                    superseded.add(page.page());
+                }
+            }
+        }
+        parts.cache().give(superseded);
+    }
+
+    @Override
+    public long dirtyEnd(InodeId inode) {
+        return files.get(inode) instanceof FilePages file
+                        && file.dirtyFrom(0).lastEntry() instanceof Map.Entry<Long, Long> last
+                ? (((last.getKey() + 1) << PageBlock.SHIFT)
+                                - Long.numberOfLeadingZeros(last.getValue()))
+                        << RunSplitter.SECTOR_SHIFT
+                : 0;
     }
 
     public DataStatistics statistics() {

@@ -238,4 +238,7 @@ public interface FileData {
      * @param sectorsMax the maximum number of sectors to copy
      */
     NavigableMap<Long, byte[]> copyDirty(InodeId inode, long from, int sectorsMax);
+
+    /** The end of the file's last dirty sector, in bytes, or 0. */
+    long dirtyEnd(InodeId inode);
 }

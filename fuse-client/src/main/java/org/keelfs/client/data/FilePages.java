@@ -254,6 +254,12 @@ final class FilePages {
         pool.slab(frame).put(PagePool.at(frame) + within, source, source.position(), length);
         source.position(source.position() + length);
         boolean wasDirty = (block.dirty & bit) != 0;
+        if (!wasDirty || frame != old) {
+            pool.label(frame, inode, sectorIndex);
+        }
+        if (isShared) {
+            pool.unlabel(old);
+        }
         block.shared &= ~bit;
         block.referenced = true;
         if (!wasDirty) {
@@ -263,6 +269,23 @@ final class FilePages {
             }
         }
         return wasDirty && !isShared ? 0 : 1;
+    }
+
+    /**
+     * Takes over a dirty page of the previous process.
+     *
+     * @return its block, or null if the sector already has a page
+     */
+    @Nullable PageBlock inherit(long sectorIndex, int frame) {
+        if (isPresent(sectorIndex)) {
+            return null;
+        }
+        PageBlock block = block(sectorIndex);
+        long bit = 1L << (sectorIndex & 63);
+        block.put((int) (sectorIndex & 63), frame);
+        onDirty(block, bit);
+        block.unplaced |= bit;
+        return block;
     }
 
     private void fill(int frame, int from) {
@@ -452,6 +475,7 @@ final class FilePages {
             } else {
                 block.shared &= ~bit;
                 if (stored) {
+                    pool.unlabel(op.frames[i]);
                     schedule.backlogBlocks -= block.dirty == -1L ? 1 : 0;
                     schedule.dirtySectors -= Long.bitCount(block.dirty & bit);
                     block.dirty &= ~bit;
@@ -492,6 +516,9 @@ final class FilePages {
 
     /** Drops sectors in one block. */
     int dropIn(PageBlock block, long mask, PageList freed) {
+        for (long left = block.dirty & mask; left != 0; left &= left - 1) {
+            pool.unlabel(block.frame(Long.numberOfTrailingZeros(left)));
+        }
         int cleaned = Long.bitCount(block.dirty & ~block.shared & mask);
         for (long left = block.present & ~block.shared & mask; left != 0; left &= left - 1) {
             int frame = block.frame(Long.numberOfTrailingZeros(left));

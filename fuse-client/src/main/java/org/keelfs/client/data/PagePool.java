@@ -2,9 +2,14 @@ package org.keelfs.client.data;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.nio.ByteBuffer;
+import java.util.Arrays;
 import java.util.BitSet;
+import java.util.List;
 import org.keelfs.base.Invariant;
 import org.keelfs.buffer.BufferPool;
+import org.keelfs.client.restart.SharedPages;
+import org.keelfs.client.restart.SharedPages.DirtyPage;
+import org.keelfs.model.InodeId;
 
 /**
  * The memory of the data cache: a pool of off-heap pages (frames) that hold one sector each and are
@@ -15,20 +20,22 @@ final class PagePool {
     private static final int SECTOR = RunSplitter.SECTOR;
 
     /** The number of pages in one allocation of 1 MiB. */
-    private static final int SLAB_FRAMES = 256;
+    private static final int SLAB_FRAMES = SharedPages.SLAB_PAGES;
 
-    private static final int SLAB_SHIFT = 8;
+    private static final int SLAB_SHIFT = SharedPages.SLAB_SHIFT;
+
+    private final SharedPages memory;
 
     private final int pagesMax;
 
     /** Each entry is set once, before any of its pages is handed out. */
-    private final ByteBuffer[] slabs;
+    private ByteBuffer[] slabs;
 
     @GuardedBy("this")
     private int slabCount;
 
     @GuardedBy("this")
-    private final int[] free;
+    private int[] free;
 
     @GuardedBy("this")
     private int freeCount;
@@ -51,7 +58,8 @@ final class PagePool {
     @GuardedBy("this")
     private final BitSet isFree = new BitSet();
 
-    PagePool(int frames) {
+    PagePool(int frames, SharedPages memory) {
+        this.memory = memory;
         int slabMax = (frames + SLAB_FRAMES - 1) >> SLAB_SHIFT;
         this.pagesMax = slabMax << SLAB_SHIFT;
         this.slabs = new ByteBuffer[slabMax];
@@ -95,7 +103,10 @@ final class PagePool {
                 residentCount() > limit
                         && releasedCount < freeCount
                         && SystemMemory.release(
-                                slab(free[releasedCount]), at(free[releasedCount]), SECTOR);
+                                slab(free[releasedCount]),
+                                at(free[releasedCount]),
+                                SECTOR,
+                                memory.memory().isFile());
         releasedCount += released ? 1 : 0;
         return released;
     }
@@ -123,14 +134,44 @@ final class PagePool {
 
     @GuardedBy("this")
     private void grow() {
-        slabs[slabCount] =
-                ByteBuffer.allocateDirect((SLAB_FRAMES + 1) * SECTOR).alignedSlice(SECTOR);
+        slabs[slabCount] = memory.slab(slabCount);
         int first = slabCount << SLAB_SHIFT;
         slabCount++;
         for (int i = SLAB_FRAMES - 1; i >= 0; i--) {
             free[freeCount++] = first + i;
         }
         isFree.set(first, first + SLAB_FRAMES);
+    }
+
+    /**
+     * Takes over the slabs of the previous process, whose pool may have been larger. Runs before
+     * any page is used.
+     *
+     * @return the pages that are dirty. They are in use, and all others are free
+     */
+    synchronized List<DirtyPage> inherit() {
+        int count = memory.slabs();
+        slabs = Arrays.copyOf(slabs, Math.max(slabs.length, count));
+        free = Arrays.copyOf(free, slabs.length << SLAB_SHIFT);
+        while (slabCount < count) {
+            grow();
+        }
+        List<DirtyPage> dirty = memory.dirty();
+        dirty.forEach(page -> isFree.clear(page.page()));
+        freeCount = 0;
+        for (int frame : isFree.stream().toArray()) {
+            free[freeCount++] = frame;
+        }
+        return dirty;
+    }
+
+    /** Makes a page known to a successor as the dirty contents of this sector. */
+    void label(int frame, InodeId inode, long sectorIndex) {
+        SharedPages.label(slab(frame), frame, inode, sectorIndex);
+    }
+
+    void unlabel(int frame) {
+        SharedPages.unlabel(slab(frame), frame);
     }
 
     synchronized void give(int[] frames, int from, int end) {
@@ -150,6 +191,6 @@ final class PagePool {
 
     /** Returns the offset of a page in its {@link #slab}. */
     static int at(int frame) {
-        return (frame & (SLAB_FRAMES - 1)) * SECTOR;
+        return SharedPages.at(frame);
     }
 }

@@ -1,6 +1,7 @@
 package org.keelfs.client.data;
 
 import java.nio.ByteBuffer;
+import java.util.List;
 import java.util.function.IntConsumer;
 import java.util.function.Supplier;
 import org.keelfs.base.Errno;
@@ -12,6 +13,8 @@ import org.keelfs.client.pack.PackReader;
 import org.keelfs.client.quorum.ChunkIo;
 import org.keelfs.client.quorum.RepackedException;
 import org.keelfs.client.quorum.SharedIo;
+import org.keelfs.client.restart.Fact.Stamped;
+import org.keelfs.client.restart.Receipt;
 import org.keelfs.crypto.SectorCipher;
 import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.InodeId;
@@ -153,12 +156,19 @@ public final class SharedSectors {
     public void write(
             Supplier<JoinedEpochs> epochs, long offset, ByteBuffer source, IntConsumer onChange) {
         SharedIo shared = io.shared(() -> epochs.get().chunks());
+        Receipt receipt = Receipt.current();
+        List<Stamped> sent = receipt.earlier(Stamped.class);
         forEachRun(
                 offset,
                 source.remaining(),
                 RUN_SECTORS_MAX,
                 (index, run, at) -> {
                     var plain = new PlainRun(cipher, keys, run, part(source, run, at));
+                    Stamped earlier =
+                            sent.stream()
+                                    .filter(each -> each.offset() == offset + at)
+                                    .findFirst()
+                                    .orElse(null);
                     PayloadBuffer stored = allocate(run);
                     try {
                         onChange.accept(
@@ -168,8 +178,17 @@ public final class SharedSectors {
                                         chunk ->
                                                 timestamp -> {
                                                     onChange.accept(0);
+                                                    receipt.add(
+                                                            request ->
+                                                                    new Stamped(
+                                                                            request,
+                                                                            offset + at,
+                                                                            chunk.keyId(),
+                                                                            timestamp));
                                                     return plain.encrypt(chunk, timestamp, stored);
-                                                }));
+                                                },
+                                        earlier == null ? null : earlier.timestamp(),
+                                        earlier == null ? 0 : earlier.keyId()));
                     } finally {
                         stored.release();
                     }

@@ -21,6 +21,7 @@ final class SystemMemory {
 
     private static final Path STATUS = Path.of("/proc/self/status");
     private static final int MADV_DONTNEED = 4;
+    private static final int MADV_REMOVE = 9;
 
     private SystemMemory() {}
 
@@ -65,15 +66,17 @@ final class SystemMemory {
      * content is lost. Does nothing unless the range consists of whole system pages, because the
      * system would discard the neighbouring bytes too.
      *
+     * @param isFile whether the range maps a file in memory
      * @return whether the memory was released
      */
-    static boolean release(ByteBuffer direct, int offset, int bytes) {
+    static boolean release(ByteBuffer direct, int offset, int bytes, boolean isFile) {
+        int advice = isFile ? MADV_REMOVE : MADV_DONTNEED;
         MemorySegment range = MemorySegment.ofBuffer(direct).asSlice(offset, bytes);
         try {
             int page = (int) Calls.PAGE_BYTES.invokeExact();
             return range.address() % page == 0
                     && bytes % page == 0
-                    && (int) Calls.ADVISE.invokeExact(range, (long) bytes, MADV_DONTNEED) == 0;
+                    && (int) Calls.ADVISE.invokeExact(range, (long) bytes, advice) == 0;
         } catch (Throwable e) {
             LOG.debug("Memory cannot be given back to the system", e);
             return false;

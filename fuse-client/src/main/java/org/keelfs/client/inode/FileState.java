@@ -17,7 +17,7 @@ import org.keelfs.client.restart.Fact;
 import org.keelfs.client.restart.MountRecord;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
-import org.keelfs.wire.proto.RestartProto.InodeInUse;
+import org.keelfs.wire.proto.MetadataProto.LeaseGrant;
 
 /**
  * Everything that this mount tracks about one inode in use: its open handles, what the kernel has
@@ -121,6 +121,7 @@ public final class FileState implements AutoCloseable {
     /** Records a new handle of an application. */
     public void onOpen(FileHandle handle) {
         onOpen(handle.isWritable(), handle.cached);
+        handle.errorsAtOpen = errors.count();
         boolean isEmpty = owned instanceof OwnedFile file && file.size() == 0;
         if (handle.cached && !isEmpty) {
             pages.onFilled(); // The kernel keeps pages for longer than this state lives.
@@ -132,6 +133,9 @@ public final class FileState implements AutoCloseable {
 
     /** Like {@link #onRelease(boolean, boolean)}, for the handle of an application. */
     public boolean onRelease(FileHandle handle) {
+        if (handle.wasReadRefused) {
+            errors.tellReader();
+        }
         if (handle.isMappable()) {
             pages.onMappableReleased();
         }
@@ -207,12 +211,12 @@ public final class FileState implements AutoCloseable {
      * yet.
      */
     public void ownMade(Attributes attributes) {
-        owned = new OwnedFile(attributes, 0, 0, true);
+        owned = new OwnedFile(attributes, 0, 0, true, record);
     }
 
     /** The WRITE lease was granted, with these attributes. Any thread. */
     void onWriteGranted(Attributes attributes, long trimBound, long doubtfulSectors) {
-        granted.set(new OwnedFile(attributes, trimBound, doubtfulSectors, false));
+        granted.set(new OwnedFile(attributes, trimBound, doubtfulSectors, false, record));
     }
 
     /**
@@ -234,7 +238,14 @@ public final class FileState implements AutoCloseable {
         if (file != null && file.take(Long.MAX_VALUE).isChange() && !handles.isGone()) {
             errors.add(Errno.EIO);
         }
+        forget(file);
         dropAccess();
+    }
+
+    private static void forget(@Nullable OwnedFile file) {
+        if (file != null) {
+            file.forget();
+        }
     }
 
     /**
@@ -254,6 +265,7 @@ public final class FileState implements AutoCloseable {
      * report a loss, because a pending mtime alone does not count as one.
      */
     public void onLeaseBroken() {
+        forget(owned);
         owned = null;
         granted.set(null);
         dropAccess();
@@ -288,24 +300,54 @@ public final class FileState implements AutoCloseable {
 
     // ---- restarts ----
 
-    /** Describes this state for a successor. It must have no pending modification. */
-    public InodeInUse.Builder describe() {
-        var described =
-                InodeInUse.newBuilder()
-                        .setInode(inode.value())
-                        .setUnnamedBytes(handles.unnamedBytes)
-                        .setMapped(pages.areMapped())
-                        .setFilled(pages.wereFilled())
-                        .setWrittenBack(pages.wereWrittenBack);
-        return owned instanceof OwnedFile file ? described.setOwned(file.describe()) : described;
+    /**
+     * Takes ownership of a file of the previous process, before the server has described it.
+     *
+     * @param dirtyEnd the end of its dirty data
+     */
+    public void inherit(Fact.@Nullable PendingFile changes, long dirtyEnd) {
+        own(
+                new OwnedFile(
+                        inode,
+                        changes == null || changes.size() == 0 ? dirtyEnd : changes.size(),
+                        record),
+                changes);
     }
 
-    /** Takes over what {@link #describe} has returned in the previous process. */
-    public void inherit(InodeInUse described) {
-        handles.unnamedBytes = described.getUnnamedBytes();
-        pages.inherit(described.getMapped(), described.getFilled());
-        pages.wereWrittenBack = described.getWrittenBack();
-        owned = described.hasOwned() ? new OwnedFile(described.getOwned()) : null;
+    /**
+     * Completes {@link #inherit} with the server's description, which includes all earlier
+     * commands.
+     */
+    public void inherit(
+            Fact.@Nullable PendingFile changes, Attributes attributes, LeaseGrant lease) {
+        own(
+                new OwnedFile(
+                        attributes,
+                        lease.getTrimBound(),
+                        lease.getDoubtfulSectors(),
+                        false,
+                        record),
+                changes);
+    }
+
+    private synchronized void own(OwnedFile file, Fact.@Nullable PendingFile changes) {
+        OwnedFile old = owned;
+        record.change(
+                () -> {
+                    forget(old);
+                    if (changes != null) {
+                        file.inherit(changes);
+                    }
+                });
+        owned = file;
+    }
+
+    /**
+     * The server has a pin of the previous process. The size is as in {@link
+     * OpenHandles#unnamedBytes}.
+     */
+    public void inheritPin(long unnamedBytes) {
+        handles.unnamedBytes = unnamedBytes;
     }
 
     // ---- access time ----

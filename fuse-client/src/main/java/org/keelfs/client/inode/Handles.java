@@ -11,10 +11,13 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.BoundedMap;
 import org.keelfs.client.api.Job;
 import org.keelfs.client.api.OpenFlags;
+import org.keelfs.client.api.Opened;
 import org.keelfs.client.kernel.AppendFlags;
+import org.keelfs.client.restart.Fact;
 import org.keelfs.client.restart.Fact.ListingEnd;
 import org.keelfs.client.restart.Fact.OpenHandle;
 import org.keelfs.client.restart.MountRecord;
+import org.keelfs.client.restart.Receipt;
 import org.keelfs.model.InodeId;
 
 /**
@@ -48,6 +51,14 @@ public final class Handles {
         /** Whether the file's lease was prefetched and no write has used this handle since. */
         volatile boolean prefetchUnused;
 
+        /**
+         * The number of the file's write-back errors before open(2). close(2) does not report them.
+         */
+        int errorsAtOpen;
+
+        /** Whether a read has failed because the file has lost data. */
+        public volatile boolean wasReadRefused;
+
         public FileHandle(InodeId inode, Job job, int flags, boolean cached, int errorsSeen) {
             this.job = job;
             this.inode = inode;
@@ -59,6 +70,11 @@ public final class Handles {
         /** The number of the file's write-back errors that this handle has reported. */
         public int errorsSeen() {
             return errorsSeen;
+        }
+
+        /** The number of the file's write-back errors that close(2) does not report. */
+        public int errorsBeforeClose() {
+            return Math.max(errorsSeen, errorsAtOpen);
         }
 
         private OpenHandle fact(long number) {
@@ -89,9 +105,6 @@ public final class Handles {
      */
     static final int PAGES_MAX = 128;
 
-    /** Each process of a mount has 2^40 numbers. */
-    private static final int NUMBER_BITS = 40;
-
     private final MountRecord record;
     private final ConcurrentHashMap<Long, FileHandle> files = new ConcurrentHashMap<>();
 
@@ -116,15 +129,31 @@ public final class Handles {
      * Skips the numbers of earlier processes. Those of closed handles must not be used either,
      * because the kernel may send their RELEASE again.
      */
-    public void followPredecessors(int count) {
-        next.set(((long) count << NUMBER_BITS) + 1);
+    public void continueAt(long firstNumber) {
+        next.set(firstNumber);
     }
 
     /** Adds a new handle, and returns its number. */
     public long add(FileHandle handle) {
         long number = next.getAndIncrement();
+        Receipt receipt = Receipt.current();
+        record.change(
+                () -> {
+                    record.add(handle.fact(number));
+                    receipt.add(request -> new Fact.HandleOpened(request, number));
+                });
         put(number, handle);
         return number;
+    }
+
+    /** The handle that an earlier process has opened for the current request, or null. */
+    public @Nullable Opened ofResentRequest() {
+        for (Fact.HandleOpened earlier : Receipt.current().earlier(Fact.HandleOpened.class)) {
+            if (file(earlier.handle()) instanceof FileHandle open) {
+                return new Opened(earlier.handle(), false, !open.cached, !open.cached);
+            }
+        }
+        return null;
     }
 
     /** Adds a handle under a given number, such as one that a predecessor has issued. */

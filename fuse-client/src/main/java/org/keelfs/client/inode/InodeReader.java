@@ -29,7 +29,6 @@ import org.keelfs.wire.AttributesCodec;
 import org.keelfs.wire.proto.MetadataProto.AcquireLeaseReply;
 import org.keelfs.wire.proto.MetadataProto.Attr;
 import org.keelfs.wire.proto.MetadataProto.GetInodeReply;
-import org.keelfs.wire.proto.MetadataProto.InheritedLease;
 import org.keelfs.wire.proto.MetadataProto.LeaseGrant;
 import org.keelfs.wire.proto.MetadataProto.Xattr;
 
@@ -90,17 +89,6 @@ public final class InodeReader {
      */
     void acquireForWriting(List<InodeId> inodes) {
         leases.acquireForWriting(inodes, this::onAcquired);
-    }
-
-    /**
-     * Accepts a WRITE lease that the server has passed on from the session of a crashed process.
-     */
-    public void inherit(InheritedLease inherited) {
-        var reply =
-                AcquireLeaseReply.newBuilder()
-                        .setLease(inherited.getLease())
-                        .setInode(inherited.getInode());
-        leases.onGrant(inherited.getLease(), () -> onAcquired(reply.build()));
     }
 
     /** Implements {@link InodeUse#attributes}. */

@@ -1,9 +1,13 @@
 package org.keelfs.client.inode;
 
+import org.keelfs.client.restart.Fact;
+import org.keelfs.client.restart.MountRecord;
+import org.keelfs.client.restart.MountRecord.Cell;
+import org.keelfs.client.restart.Receipt;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.FileSize;
+import org.keelfs.model.InodeId;
 import org.keelfs.namespace.SectorCount;
-import org.keelfs.wire.proto.RestartProto.OwnedValues;
 
 /**
  * The size, times and allocated space of a file while this mount holds its WRITE lease. Writes
@@ -43,7 +47,21 @@ public final class OwnedFile {
     /** Changes that are in flight to the server and not yet reflected in its attributes. */
     private volatile PendingAttributes underWay = PendingAttributes.NOTHING;
 
-    OwnedFile(Attributes attributes, long trimBound, long doubtfulSectors, boolean isMadeHere) {
+    private final InodeId inode;
+    private final MountRecord record;
+
+    /** Has the changes that are pending or in flight, for a successor. */
+    private final Cell recorded;
+
+    OwnedFile(
+            Attributes attributes,
+            long trimBound,
+            long doubtfulSectors,
+            boolean isMadeHere,
+            MountRecord record) {
+        this.inode = attributes.inode();
+        this.record = record;
+        this.recorded = record.cell();
         this.size = attributes.size();
         long estimate = attributes.allocatedSectors() - doubtfulSectors;
         this.sectors =
@@ -56,28 +74,48 @@ public final class OwnedFile {
         this.isMadeHere = isMadeHere;
     }
 
-    /** Takes over a file that the previous process of this mount has owned and saved. */
-    OwnedFile(OwnedValues values) {
-        this.size = values.getSize();
-        long holes = Math.max(0, SectorCount.ofSize(size) - values.getSectors());
-        this.sectors =
-                new OwnedSectors(
-                        values.getSectors(),
-                        values.hasDoubtfulSectors() ? values.getDoubtfulSectors() : holes,
-                        holes > 0);
-        this.mtimeNs = values.getMtimeNs();
-        this.trimBound = values.getTrimBound();
+    /** Stands for a file of the previous process until the server has described it. */
+    OwnedFile(InodeId inode, long size, MountRecord record) {
+        this.inode = inode;
+        this.record = record;
+        this.recorded = record.cell();
+        this.size = size;
+        this.sectors = new OwnedSectors(0, SectorCount.ofSize(size), false);
         this.isMadeHere = false;
     }
 
-    OwnedValues describe() {
-        return OwnedValues.newBuilder()
-                .setSize(size)
-                .setSectors(sectors.estimate())
-                .setDoubtfulSectors(sectors.doubtful())
-                .setMtimeNs(mtimeNs)
-                .setTrimBound(trimBound)
-                .build();
+    /**
+     * Takes over the changes that the previous process had not sent. It may have stored their data.
+     */
+    void inherit(Fact.PendingFile changes) {
+        long grown = Math.max(size, changes.size());
+        sectors.add(0, SectorCount.ofSize(grown) - SectorCount.ofSize(size));
+        sectors.onChanged();
+        size = grown;
+        mtimeNs = changes.mtimeNs() == 0 ? mtimeNs : changes.mtimeNs();
+        setPending(
+                new PendingAttributes(
+                        changes.size(), changes.mtimeNs(), 0, null, changes.killSuidGid()));
+    }
+
+    private void setPending(PendingAttributes left) {
+        pendingChanges = left;
+        PendingAttributes sent = underWay;
+        if (left.isChange() || sent.isChange()) {
+            recorded.set(
+                    new Fact.PendingFile(
+                            inode,
+                            Math.max(left.size(), sent.size()),
+                            left.mtimeNs() != 0 ? left.mtimeNs() : sent.mtimeNs(),
+                            left.killSuidGid() || sent.killSuidGid()));
+        } else {
+            recorded.clear();
+        }
+    }
+
+    /** The lease has ended, so a successor must not send the changes. */
+    void forget() {
+        recorded.clear();
     }
 
     /** Returns the modification time, in nanoseconds since 1970. */
@@ -107,6 +145,19 @@ public final class OwnedFile {
         trimBound = Math.max(trimBound, end);
     }
 
+    /**
+     * Like {@link #onWrite}. A successor sees both the new size and that the request is done, or
+     * neither.
+     */
+    public void completeWrite(long offset, int bytes, long nowNs, boolean killSuidGid) {
+        Receipt receipt = Receipt.current();
+        record.change(
+                () -> {
+                    onWrite(offset + bytes, nowNs, killSuidGid);
+                    receipt.add(request -> new Fact.Written(request, offset, bytes));
+                });
+    }
+
     public void onWrite(long end, long nowNs, boolean killSuidGid) {
         boolean grows = end > size;
         if (grows) {
@@ -114,13 +165,13 @@ public final class OwnedFile {
         }
         mtimeNs = nowNs;
         sectors.onChanged();
-        pendingChanges =
+        setPending(
                 new PendingAttributes(
                         grows ? end : pendingChanges.size(),
                         nowNs,
                         0,
                         null,
-                        pendingChanges.killSuidGid() || killSuidGid);
+                        pendingChanges.killSuidGid() || killSuidGid));
     }
 
     /** The server has truncated or extended the file. The server drops whole chunks only. */
@@ -133,7 +184,7 @@ public final class OwnedFile {
         size = newSize;
         sectors.onChanged();
         mtimeNs = newMtimeNs;
-        pendingChanges = new PendingAttributes(0, 0, 0, null, pendingChanges.killSuidGid());
+        setPending(new PendingAttributes(0, 0, 0, null, pendingChanges.killSuidGid()));
     }
 
     /**
@@ -156,9 +207,9 @@ public final class OwnedFile {
      */
     public void onTimesSet(long newMtimeNs) {
         mtimeNs = newMtimeNs;
-        pendingChanges =
+        setPending(
                 new PendingAttributes(
-                        pendingChanges.size(), 0, 0, null, pendingChanges.killSuidGid());
+                        pendingChanges.size(), 0, 0, null, pendingChanges.killSuidGid()));
     }
 
     public boolean hasPendingChanges() {
@@ -204,10 +255,10 @@ public final class OwnedFile {
             taken = taken.withCount(sectors.take());
         }
         underWay = taken;
-        pendingChanges =
+        setPending(
                 all.size() > sizeMax
                         ? new PendingAttributes(all.size(), 0, 0, null, false)
-                        : PendingAttributes.NOTHING;
+                        : PendingAttributes.NOTHING);
         return taken;
     }
 
@@ -224,14 +275,14 @@ public final class OwnedFile {
         if (hasPendingSizeAbove(storedSize)) {
             mayHold(size);
             size = storedSize;
-            pendingChanges = pendingChanges.withSizeAtMost(storedSize);
+            setPending(pendingChanges.withSizeAtMost(storedSize));
         }
     }
 
     /** Takes only the change of setuid and setgid, which must be sent before a chmod. */
     public PendingAttributes takeKill() {
-        pendingChanges = pendingChanges.withoutKill();
         underWay = new PendingAttributes(0, 0, 0, null, true);
+        setPending(pendingChanges.withoutKill());
         return underWay;
     }
 
@@ -240,13 +291,13 @@ public final class OwnedFile {
         if (taken.count() != null) {
             sectors.putBack();
         }
-        pendingChanges =
+        setPending(
                 new PendingAttributes(
                         taken.size() != 0 || pendingChanges.size() != 0 ? size : 0,
                         taken.mtimeNs() != 0 || pendingChanges.mtimeNs() != 0 ? mtimeNs : 0,
                         0,
                         null,
-                        pendingChanges.killSuidGid() || taken.killSuidGid());
+                        pendingChanges.killSuidGid() || taken.killSuidGid()));
     }
 
     /**
@@ -255,6 +306,7 @@ public final class OwnedFile {
      */
     void arrived() {
         underWay = PendingAttributes.NOTHING;
+        setPending(pendingChanges);
     }
 
     /**

@@ -425,6 +425,33 @@ public final class WriteBacks {
     }
 
     /**
+     * Stores the data that a file has now, and sends a size that covers it. Unlike {@link #send},
+     * it does not wait for later writes. Succeeds if the file is closed and gone.
+     */
+    public void storeAndSend(InodeId inode) {
+        long size =
+                states.ifPresent(inode) instanceof FileState known
+                                && known.ownedOrNull() instanceof OwnedFile file
+                        ? file.size()
+                        : 0;
+        unlessGone(
+                inode,
+                () -> {
+                    data.flush(inode);
+                    try (FileState state = access.lock(inode)) {
+                        state.awaitSent();
+                        long stored = data.storedSize(inode);
+                        if (stored < size || !state.hasPendingSizeAbove(stored)) {
+                            sendLocked(state);
+                        } else {
+                            send(state, stored);
+                            note(inode);
+                        }
+                    }
+                });
+    }
+
+    /**
      * Runs a step, and ignores its failure if the file is closed and deleted. The server may delete
      * a file before this mount learns of it.
      */
@@ -509,11 +536,22 @@ public final class WriteBacks {
     private void sendAsItIs(FileState state) {
         state.awaitSent();
         if (!tryQueueAll(state)) {
-            try (NamespaceWriter.PendingChange _ = writer.change(List.of(state.inode))) {
-                tell(state, state.takePending(Long.MAX_VALUE));
-            } finally {
-                state.arrived();
-            }
+            tell(state, Long.MAX_VALUE);
+        }
+    }
+
+    private void send(FileState state, long sizeMax) {
+        data.tellAllocatedDelta(state.inode, state::addAllocated);
+        if (!tryQueue(state, sizeMax)) {
+            tell(state, sizeMax);
+        }
+    }
+
+    private void tell(FileState state, long sizeMax) {
+        try (NamespaceWriter.PendingChange _ = writer.change(List.of(state.inode))) {
+            tell(state, state.takePending(sizeMax));
+        } finally {
+            state.arrived();
         }
     }
 

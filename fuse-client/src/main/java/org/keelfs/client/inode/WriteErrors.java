@@ -1,5 +1,6 @@
 package org.keelfs.client.inode;
 
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.client.restart.Fact.WriteError;
@@ -17,7 +18,7 @@ public final class WriteErrors {
     /** What the {@link #record} has of these errors. */
     private @Nullable WriteError recorded;
 
-    private int count;
+    private volatile int count;
 
     /** Number of errors that some fsync(2) has reported. */
     private int told;
@@ -33,13 +34,16 @@ public final class WriteErrors {
     /** The error count when an application last set the size of the file. */
     private int beforeResize;
 
+    /** The error count when a program that could not read the file last closed it. */
+    private int toldToReader;
+
     WriteErrors(InodeId inode, MountRecord record) {
         this.inode = inode;
         this.record = record;
     }
 
     public synchronized void add(Errno errno) {
-        count++;
+        count = count + 1;
         last = errno;
         updateRecord();
     }
@@ -120,6 +124,28 @@ public final class WriteErrors {
      */
     public synchronized int toldBefore() {
         return told;
+    }
+
+    /**
+     * Whether reads must fail, because nobody has learned of a loss, and no application has set the
+     * size since.
+     */
+    public boolean barsReads() {
+        if (count == 0) {
+            return false;
+        }
+        synchronized (this) {
+            return IntStream.of(told, toldToSync[0], toldToSync[1], toldToReader, beforeResize)
+                    .noneMatch(known -> known == count);
+        }
+    }
+
+    /**
+     * Ends {@link #barsReads}. The first failed read cannot, because the kernel ignores a failed
+     * read-ahead.
+     */
+    synchronized void tellReader() {
+        toldToReader = count;
     }
 
     public synchronized boolean hasUnreported() {

@@ -36,8 +36,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>A job that has lost a command is stopped until it has no process left, or until it is
  * released. A job that has lost a lock is stopped until the lock's handle, which a descendant may
- * have inherited, is closed. A process that has only lost dirty data gets a single error.
- * Thread-safe; no method waits for a server.
+ * have inherited, is closed. A process that has only lost dirty data gets a single error, or its
+ * job does if it has exited. Thread-safe; no method waits for a server.
  */
 public final class Jobs {
     private static final Logger LOG = LoggerFactory.getLogger(Jobs.class);
@@ -151,11 +151,17 @@ public final class Jobs {
                 && forget(
                         losses,
                         loss ->
-                                loss.fact.process() == caller.pid()
+                                concerns(loss.fact, caller.pid())
                                         && loss.isUnreported.getAsBoolean())) {
             lostFiles.remove(call.job());
             throw new FsException(Errno.EIO, "an earlier write of this process was lost");
         }
+    }
+
+    private boolean concerns(LostData loss, int process) {
+        return loss.process() == process
+                || loss.process() == 0
+                || processes.sessionOf(loss.process()) != loss.job();
     }
 
     /** Returns whether any loss was forgotten. */
@@ -167,14 +173,17 @@ public final class Jobs {
     }
 
     /**
-     * Data that this thread has written to a file is lost. The next change by its process fails,
-     * unless fsync(2) has reported the loss by then.
+     * Data that this thread has written to a file is lost. The next change by its process fails, or
+     * by its job if the thread has ended, unless fsync(2) has reported the loss by then.
      */
     public void onDataLost(Job job, int thread, InodeId inode, BooleanSupplier isUnreported) {
-        if (job.canBeStopped()
-                && processes.sessionOf(thread) == job.id()
-                && processes.status(thread) instanceof ProcessStatus writer) {
-            add(job, new Loss(new LostData(job.id(), writer.pid(), inode), isUnreported));
+        if (job.canBeStopped()) {
+            int process =
+                    processes.sessionOf(thread) == job.id()
+                                    && processes.status(thread) instanceof ProcessStatus writer
+                            ? writer.pid()
+                            : 0;
+            add(job, new Loss(new LostData(job.id(), process, inode), isUnreported));
         }
     }
 
@@ -405,8 +414,7 @@ public final class Jobs {
                                 losses,
                                 loss ->
                                         !loss.isUnreported.getAsBoolean()
-                                                || processes.sessionOf(loss.fact.process())
-                                                        != job.id());
+                                                || table.live(job) == null);
                         return losses.isEmpty() ? null : losses;
                     });
         }

@@ -1,13 +1,16 @@
 package org.keelfs.client.kernel;
 
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -16,6 +19,10 @@ import org.keelfs.client.api.Call;
 import org.keelfs.client.api.SystemCall;
 import org.keelfs.client.cache.CachedDirectory;
 import org.keelfs.client.lease.KernelCache;
+import org.keelfs.client.restart.Fact;
+import org.keelfs.client.restart.MountRecord;
+import org.keelfs.client.restart.MountRecord.Cell;
+import org.keelfs.client.restart.MountRecord.Facts;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 
@@ -66,7 +73,8 @@ public final class KernelNames {
 
     /** The entries of one directory that the kernel may have cached. Guarded by its own monitor. */
     private static final class Directory {
-        private Set<Name> names = new HashSet<>();
+        private Map<Name, Cell> names = new HashMap<>();
+
         private final Set<Name> toldLately = new HashSet<>();
         private long toldNs = System.nanoTime();
         private long untilNs = toldNs;
@@ -82,15 +90,21 @@ public final class KernelNames {
     private final ToLongFunction<InodeId> coveredNs;
     private final Executor waiters;
     private final KernelCache kernel;
-    private volatile boolean isWithholding;
+    private final MountRecord record;
 
     /**
      * Creates an empty tracker.
      *
      * @param coveredNs how long a lease covers a directory's entries, or 0 without a lease
      * @param waiters runs each task on its own thread, because a task waits for system calls
+     * @param record keeps the entries, so that a successor can expire them
      */
-    public KernelNames(ToLongFunction<InodeId> coveredNs, Executor waiters, KernelCache kernel) {
+    public KernelNames(
+            ToLongFunction<InodeId> coveredNs,
+            Executor waiters,
+            KernelCache kernel,
+            MountRecord record) {
+        this.record = record;
         this.coveredNs = coveredNs;
         this.waiters = waiters;
         this.kernel = kernel;
@@ -101,7 +115,7 @@ public final class KernelNames {
      * how many nanoseconds the kernel may cache it.
      */
     public long tell(InodeId directory, Name name) {
-        long validNs = isWithholding ? 0 : coveredNs.applyAsLong(directory);
+        long validNs = coveredNs.applyAsLong(directory);
         if (validNs <= 0) {
             return 0;
         }
@@ -119,7 +133,10 @@ public final class KernelNames {
             if (told.forgotten || (quiet && !unasked)) {
                 return false;
             }
-            if (told.names.add(name)) {
+            if (!told.names.containsKey(name)) {
+                Cell cell = record.cell();
+                cell.set(new Fact.ToldName(directory, name));
+                told.names.put(name, cell);
                 total.addAndGet(CachedDirectory.weight(name));
             }
             if (now - told.toldNs > SHORTLY_NS || told.toldLately.size() == AGAIN_NAMES_MAX) {
@@ -146,7 +163,7 @@ public final class KernelNames {
         boolean old;
         synchronized (told) {
             old = told.expiring;
-            if (!old && !told.names.contains(oldName)) {
+            if (!old && !told.names.containsKey(oldName)) {
                 return;
             }
             untilNs = told.untilNs;
@@ -199,6 +216,7 @@ public final class KernelNames {
                 return;
             }
             told.expiring = true;
+            record.add(new Fact.ExpiringNames(inode));
             lately = now - told.toldNs > SHORTLY_NS ? List.of() : List.copyOf(told.toldLately);
         }
         waiters.execute(() -> expire(inode, told));
@@ -215,13 +233,14 @@ public final class KernelNames {
     }
 
     private void expire(InodeId directory, Directory told) {
-        for (Set<Name> names = next(told); !names.isEmpty(); names = next(told)) {
-            kernel.expireNames(directory, names);
+        for (var names = next(directory, told); !names.isEmpty(); names = next(directory, told)) {
+            kernel.expireNames(directory, names.keySet());
+            names.values().forEach(Cell::clear);
         }
     }
 
     /** The next names to expire; empty when all have expired. */
-    private Set<Name> next(Directory told) {
+    private Map<Name, Cell> next(InodeId directory, Directory told) {
         synchronized (told) {
             try {
                 long now = System.nanoTime();
@@ -232,11 +251,12 @@ public final class KernelNames {
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt(); // The mount is shutting down.
             }
-            Set<Name> names = told.names;
-            told.names = new HashSet<>();
-            total.addAndGet(-CachedDirectory.weight(names));
+            Map<Name, Cell> names = told.names;
+            told.names = new HashMap<>();
+            total.addAndGet(-CachedDirectory.weight(names.keySet()));
             if (names.isEmpty()) {
                 told.expiring = false;
+                record.remove(new Fact.ExpiringNames(directory));
 
                 told.notifyAll();
             }
@@ -283,15 +303,19 @@ public final class KernelNames {
         }
     }
 
-    /** Sets whether the kernel must look up every name that it learns from now on. */
-    public void setWithholding(boolean withholds) {
-        isWithholding = withholds;
-    }
-
-    /** Begins to expire all cached entries, and returns whether none is left. Never waits. */
-    public boolean tryTakeBackAll() {
-        directories.keySet().forEach(this::takeBack);
-        return directories.values().stream().noneMatch(KernelNames::isExpiring);
+    /**
+     * Takes over the entries of the previous process, and begins to expire those that may be stale.
+     *
+     * @param termNs the longest time for which the kernel may keep an entry
+     */
+    public void inherit(Facts facts, long termNs, Predicate<InodeId> isLeased) {
+        facts.of(Fact.ToldName.class)
+                .forEach(
+                        told -> {
+                            boolean _ = note(told.directory(), told.name(), termNs, true);
+                        });
+        facts.of(Fact.ExpiringNames.class).forEach(stale -> takeBack(stale.directory()));
+        directories.keySet().stream().filter(isLeased.negate()).forEach(this::takeBack);
     }
 
     /** Forgets the directories whose cached entries have timed out. Called about every second. */
@@ -303,7 +327,8 @@ public final class KernelNames {
                 boolean over = now - told.untilNs > 0 && now - told.quietUntilNs > 0;
                 if (over && !told.expiring) {
                     told.forgotten = true;
-                    total.addAndGet(-CachedDirectory.weight(told.names));
+                    total.addAndGet(-CachedDirectory.weight(told.names.keySet()));
+                    told.names.values().forEach(Cell::clear);
                     directories.remove(e.getKey(), told);
                 }
             }

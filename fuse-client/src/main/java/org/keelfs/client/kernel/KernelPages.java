@@ -59,7 +59,7 @@ public final class KernelPages {
     /** All stores into mappings before this {@link System#nanoTime} are on the storage nodes. */
     private final AtomicLong storedUntilNs = new AtomicLong(System.nanoTime());
 
-    /** Whether a process that has crashed may have left mapped pages, until they are dropped. */
+    /** Whether the previous process may have left mapped pages, until they are dropped. */
     public volatile boolean areInherited;
 
     /**
@@ -161,16 +161,6 @@ public final class KernelPages {
         if (cachedHandles == 0) {
             mapped = true;
         }
-    }
-
-    /** Takes over what the previous process of this mount knew of the pages. */
-    public void inherit(boolean wereMapped, boolean wereFilled) {
-        mapped = wereMapped;
-        filled |= wereFilled;
-    }
-
-    public boolean wereFilled() {
-        return filled;
     }
 
     public boolean areMapped() {

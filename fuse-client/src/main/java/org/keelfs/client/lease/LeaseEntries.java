@@ -3,6 +3,7 @@ package org.keelfs.client.lease;
 import com.github.benmanes.caffeine.cache.Caffeine;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.client.restart.MountRecord;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.InodeId;
 
@@ -15,6 +16,12 @@ final class LeaseEntries {
     private final Map<InodeId, LeaseEntry> entries =
             Caffeine.newBuilder().<InodeId, LeaseEntry>build().asMap();
 
+    private final MountRecord record;
+
+    LeaseEntries(MountRecord record) {
+        this.record = record;
+    }
+
     @Nullable LeaseEntry get(InodeId inode) {
         return entries.get(inode);
     }
@@ -22,7 +29,8 @@ final class LeaseEntries {
     /** The locked entry of an inode, which is created when there is none. */
     LeaseEntry locked(InodeId inode) {
         while (true) {
-            LeaseEntry entry = entries.computeIfAbsent(inode, _ -> new LeaseEntry()).lock();
+            LeaseEntry entry =
+                    entries.computeIfAbsent(inode, _ -> new LeaseEntry(inode, record)).lock();
             if (!entry.forgotten) {
                 return entry;
             }

@@ -12,6 +12,9 @@ import org.keelfs.base.FsException;
 import org.keelfs.base.RankedLock;
 import org.keelfs.base.WaitRank;
 import org.keelfs.client.lease.TimeSlices.Slice;
+import org.keelfs.client.restart.Fact;
+import org.keelfs.client.restart.MountRecord;
+import org.keelfs.client.restart.MountRecord.Cell;
 import org.keelfs.lease.LeaseHolder;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.InodeId;
@@ -85,6 +88,15 @@ final class LeaseEntry implements AutoCloseable {
     /** Number of times that a suspension of the session has broken the lease. */
     final AtomicInteger breaks = new AtomicInteger();
 
+    private final InodeId inode;
+    private final Cell recorded;
+    private Fact.@Nullable Lease fact;
+
+    LeaseEntry(InodeId inode, MountRecord record) {
+        this.inode = inode;
+        this.recorded = record.cell();
+    }
+
     /** Locks this entry, until {@link #close}. */
     LeaseEntry lock() {
         lock.lock();
@@ -98,7 +110,24 @@ final class LeaseEntry implements AutoCloseable {
         lock.unlock();
     }
 
+    /** A successor may rely on the lease until its return is sent. */
+    private void updateRecord() {
+        LeaseMode held = holder.mode();
+        if (held == LeaseMode.NONE || held == LeaseMode.PERMISSIONS) {
+            fact = null;
+            recorded.clear();
+            return;
+        }
+        LeaseMode mode = holder.isReturnSent() ? LeaseMode.NONE : held;
+        long generation = holder.isGrantPending() ? 0 : holder.generation();
+        if (fact == null || fact.mode() != mode || fact.generation() != generation) {
+            fact = new Fact.Lease(inode, mode, generation);
+            recorded.set(fact);
+        }
+    }
+
     private void publish() {
+        updateRecord();
         usable = holder.usable();
         if (holder.mode() == LeaseMode.NONE) {
             gaps.incrementAndGet();

@@ -11,6 +11,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.meta.RestartedServer;
+import org.keelfs.client.restart.MountRecord;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.lease.LeaseVerdict;
 import org.keelfs.model.InodeId;
@@ -83,7 +84,12 @@ final class LeaseReclaim {
         queued.forEach(
                 inode ->
                         claims.computeIfAbsent(
-                                inode, _ -> new Held(inode, new LeaseEntry(), LeaseMode.WRITE)));
+                                inode,
+                                _ ->
+                                        new Held(
+                                                inode,
+                                                new LeaseEntry(inode, MountRecord.NONE),
+                                                LeaseMode.WRITE)));
         Map<InodeId, LeaseVerdict> verdicts = new LinkedHashMap<>();
         for (List<Held> page : pages(claims.values())) {
             ReclaimLeasesReply reply = ask(page);

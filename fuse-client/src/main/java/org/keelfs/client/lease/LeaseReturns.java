@@ -1,16 +1,17 @@
 package org.keelfs.client.lease;
 
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.BiPredicate;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
@@ -19,6 +20,7 @@ import org.keelfs.client.meta.RestartedServer;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.lease.LeaseVerdict;
 import org.keelfs.model.InodeId;
+import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.LeaseGrant;
 import org.keelfs.wire.proto.MetadataProto.Recall;
 import org.keelfs.wire.proto.MetadataProto.ReturnLeaseReply;
@@ -36,7 +38,7 @@ import org.slf4j.event.Level;
 public final class LeaseReturns {
     private static final Logger LOG = LoggerFactory.getLogger(LeaseReturns.class);
 
-    /** Maximum number of leases that are returned concurrently at an unmount or a restart. */
+    /** Maximum number of leases that are returned concurrently at an unmount. */
     private static final int LAST_RETURNS_MAX = 256;
 
     /** How long an unmount waits for an unresponsive server. */
@@ -55,6 +57,11 @@ public final class LeaseReturns {
     private volatile boolean ending;
 
     /**
+     * The recalls that wait for the end of a takeover, or null. Guarded by this object's monitor.
+     */
+    private @Nullable List<Recall> postponed;
+
+    /**
      * Creates the recall handler of a mount.
      *
      * @param target flushes the files
@@ -69,8 +76,27 @@ public final class LeaseReturns {
         this.target = target;
     }
 
+    /** Postpones all recalls until {@link #endPostponing}. */
+    public synchronized void postponeRecalls() {
+        postponed = new ArrayList<>();
+    }
+
+    /** Begins the returns for the recalls so far. */
+    public synchronized void endPostponing() {
+        List<Recall> recalls = Objects.requireNonNullElse(postponed, List.of());
+        postponed = null;
+        onRecalls(recalls);
+    }
+
     /** The server recalls leases. On the event loop. */
-    public void onRecalls(List<Recall> recalls) {
+    public synchronized void onRecalls(List<Recall> recalls) {
+        if (postponed != null) {
+            // The server repeats its recalls, so those of a long wait need not all be kept.
+            recalls.stream()
+                    .limit(MessageLimits.RECALLS_MAX - postponed.size())
+                    .forEach(postponed::add);
+            return;
+        }
         var leaving = new LinkedHashMap<InodeId, LeaseEntry>();
         for (Recall recall : recalls) {
             InodeId inode = new InodeId(recall.getInode());
@@ -309,7 +335,7 @@ public final class LeaseReturns {
      */
     public void giveBackAll() {
         ending = true;
-        int left = giveBackEach((_, mode) -> mode == LeaseMode.WRITE || mode == LeaseMode.DIRECT);
+        int left = giveBackEach();
         if (left > 0) {
             LOG.warn(
                     "The server is unreachable: {} with the session",
@@ -318,17 +344,17 @@ public final class LeaseReturns {
     }
 
     /**
-     * Returns the leases that match the predicate, and waits until that is done or has made no
-     * progress for {@value #LAST_ANSWER_S} s.
+     * Returns the WRITE and DIRECT leases, and waits until that is done or has made no progress for
+     * {@value #LAST_ANSWER_S} s.
      *
      * @return the number of leases that were not dealt with
      */
-    public int giveBackEach(BiPredicate<InodeId, LeaseMode> leaves) {
+    private int giveBackEach() {
         var leaving = new ConcurrentLinkedQueue<>(entries.all().entrySet());
         int left = leaving.size();
         var done = new Semaphore(0);
         for (int i = 0; i < Math.min(left, LAST_RETURNS_MAX); i++) {
-            session.execute(() -> giveBackEach(leaving, leaves, done));
+            session.execute(() -> giveBackEach(leaving, done));
         }
         try {
             while (left > 0 && done.tryAcquire(LAST_ANSWER_S, TimeUnit.SECONDS)) {
@@ -341,14 +367,12 @@ public final class LeaseReturns {
         return left;
     }
 
-    private void giveBackEach(
-            Queue<Map.Entry<InodeId, LeaseEntry>> leaving,
-            BiPredicate<InodeId, LeaseMode> leaves,
-            Semaphore done) {
+    private void giveBackEach(Queue<Map.Entry<InodeId, LeaseEntry>> leaving, Semaphore done) {
         for (var next = leaving.poll(); next != null; next = leaving.poll()) {
             try {
                 LeaseMode mode = next.getValue().holder.mode();
-                if (leaves.test(next.getKey(), mode) && beginReturn(next.getValue(), mode)) {
+                if ((mode == LeaseMode.WRITE || mode == LeaseMode.DIRECT)
+                        && beginReturn(next.getValue(), mode)) {
                     giveBack(next.getKey(), next.getValue());
                 }
             } finally {

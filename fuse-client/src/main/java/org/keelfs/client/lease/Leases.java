@@ -12,7 +12,6 @@ import org.keelfs.base.FsException;
 import org.keelfs.base.LockOrder;
 import org.keelfs.base.WaitRank;
 import org.keelfs.client.meta.MetadataSession;
-import org.keelfs.lease.LeaseHolder;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.InodeId;
 import org.keelfs.rpc.Rpcs;
@@ -39,7 +38,7 @@ public final class Leases {
      */
     private static final long POLL_INTERVAL_NS = 20_000_000;
 
-    final LeaseEntries entries = new LeaseEntries();
+    final LeaseEntries entries;
     final TimeSlices slices = new TimeSlices();
     private final LookupLayouts lookupLayouts = new LookupLayouts();
     private final MetadataSession session;
@@ -48,6 +47,7 @@ public final class Leases {
 
     public Leases(MetadataSession session, long operationTimeoutMs) {
         this.session = session;
+        this.entries = new LeaseEntries(session.record());
         this.deadlines = new Deadlines(operationTimeoutMs, session.deadlines().progress());
     }
 
@@ -479,40 +479,22 @@ public final class Leases {
     }
 
     /**
-     * Describes a READ or WRITE lease for a successor, which continues the session. A lease that is
-     * being recalled is described too, because the server repeats the recall. Never waits.
-     *
-     * @return null if the mount has no such lease, or is already returning it
-     */
-    public @Nullable LeaseGrant describe(InodeId inode) {
-        if (!(entries.get(inode) instanceof LeaseEntry entry)) {
-            return null;
-        }
-        try (LeaseEntry _ = entry.lock()) {
-            LeaseHolder holder = entry.holder;
-            return holder.isClosing()
-                            || holder.isGrantPending()
-                            || !holder.mode().covers(LeaseMode.READ)
-                    ? null
-                    : LeaseGrant.newBuilder()
-                            .setInode(inode.value())
-                            .setMode(WireModes.toWire(holder.mode()))
-                            .setGeneration(holder.generation())
-                            .setContended(entry.isContended())
-                            .build();
-        }
-    }
-
-    /**
      * Takes over a lease of the previous process, under which the kernel may have cached anything.
      */
-    public void inherit(LeaseGrant grant) {
-        accept(grant, entry -> entry.kernelMayKeep = true);
+    public void inherit(InodeId inode, LeaseMode mode, long generation) {
+        try (LeaseEntry entry = entries.locked(inode)) {
+            if (generation == 0 && mode == LeaseMode.WRITE) {
+                entry.holder.onMade();
+            } else {
+                boolean _ = entry.holder.onGrant(mode, generation);
+            }
+            entry.kernelMayKeep = true;
+        }
     }
 
     /**
-     * Records that a previous process of this mount has crashed. The kernel may then keep pages of
-     * any file, from a lease that no process knows.
+     * Records that a previous process of this mount has crashed. The kernel may then keep pages
+     * from a lost lease, which that process was about to drop.
      */
     public void onCrashInherited() {
         hasUnknownPages = true;

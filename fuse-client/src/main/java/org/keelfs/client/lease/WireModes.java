@@ -4,7 +4,7 @@ import org.keelfs.lease.LeaseMode;
 import org.keelfs.wire.proto.MetadataProto;
 
 /** Converts lease modes to and from their wire representation. */
-final class WireModes {
+public final class WireModes {
     private WireModes() {}
 
     static MetadataProto.LeaseMode toWire(LeaseMode mode) {
@@ -17,7 +17,7 @@ final class WireModes {
         };
     }
 
-    static LeaseMode fromWire(MetadataProto.LeaseMode mode) {
+    public static LeaseMode fromWire(MetadataProto.LeaseMode mode) {
         return switch (mode) {
             case PERMISSIONS -> LeaseMode.PERMISSIONS;
             case DIRECT -> LeaseMode.DIRECT;

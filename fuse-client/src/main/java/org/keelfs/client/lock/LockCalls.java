@@ -177,7 +177,7 @@ final class LockCalls {
                 }
             }
             case LockOp.Unlock unlock -> s.own.remove(unlock.range());
-            case LockOp.Test _, LockOp.HandOver _, LockOp.Reclaim _ -> {}
+            case LockOp.Test _, LockOp.HandOver _, LockOp.Keep _, LockOp.Reclaim _ -> {}
         }
     }
 
@@ -215,7 +215,7 @@ final class LockCalls {
     }
 
     /** Only the shutdown of the client interrupts this. */
-    private void finishInBackground(LockedInode s) {
+    void finishInBackground(LockedInode s) {
         while (!Thread.currentThread().isInterrupted()) {
             s.requestLock.lock();
             try {

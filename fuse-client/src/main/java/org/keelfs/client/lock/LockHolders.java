@@ -22,10 +22,10 @@ final class LockHolders {
     private final Map<LockOwner, Holder> holders = new LinkedHashMap<>();
     private final List<ReleasedLock> released = new ArrayList<>();
 
-    void onGranted(LockOwner owner, Job job, boolean exclusive) {
+    void onGranted(LockOwner owner, Job job, boolean exclusive, long sinceNs) {
         holders.merge(
                 owner,
-                new Holder(job, System.nanoTime(), exclusive),
+                new Holder(job, sinceNs, exclusive),
                 (first, _) -> new Holder(first.job, first.sinceNs, first.exclusive || exclusive));
     }
 
@@ -49,6 +49,11 @@ final class LockHolders {
                 return;
             }
         }
+        released.add(lock);
+    }
+
+    /** Takes over a lock that was released under the previous process. */
+    void inherit(ReleasedLock lock) {
         released.add(lock);
     }
 

@@ -21,15 +21,12 @@ import org.keelfs.client.restart.Fact.LockedRange;
 import org.keelfs.client.restart.Fact.PendingLock;
 import org.keelfs.client.restart.Fact.RecentLock;
 import org.keelfs.client.restart.MountRecord;
+import org.keelfs.client.restart.MountRecord.Cell;
 import org.keelfs.lock.InodeLocks;
 import org.keelfs.lock.LockOp;
 import org.keelfs.lock.LockOwner;
 import org.keelfs.lock.RangeLock;
 import org.keelfs.model.InodeId;
-import org.keelfs.model.SessionId;
-import org.keelfs.wire.LockCodec;
-import org.keelfs.wire.proto.RestartProto.LockingHandle;
-import org.keelfs.wire.proto.RestartProto.LocksOfInode;
 
 /**
  * The state of the mount's file locks on one inode: the locks held, the waiting calls, and the
@@ -116,7 +113,9 @@ final class LockedInode {
     private final ConcurrentHashMap<InodeId, LockedInode> table;
     private final MountRecord record;
 
-    /** What the {@link #record} has of this inode. */
+    private final Cell known;
+
+    /** What the {@link #record} has of the holders and the request in flight. */
     private final Set<Fact> recorded = new HashSet<>();
 
     /**
@@ -144,6 +143,8 @@ final class LockedInode {
                         });
         this.inode = inode;
         this.table = table;
+        this.known = record.cell();
+        known.set(new Fact.LockedFile(inode));
     }
 
     /** Releases the request lock. Forgets an inode without locks and waiting calls. */
@@ -153,6 +154,7 @@ final class LockedInode {
                 forgotten = true;
                 table.remove(inode, this);
                 updateRecord();
+                known.clear();
             }
         }
         requestLock.unlock();
@@ -171,11 +173,11 @@ final class LockedInode {
     /** Records that an application has been granted a lock. */
     void got(RequestedLock want, RangeLock lock) {
         own.put(lock);
-        addHolder(want.handle(), lock, want.job());
+        addHolder(want.handle(), lock, want.job(), System.nanoTime());
     }
 
-    private void addHolder(long handle, RangeLock lock, Job job) {
-        holders.onGranted(lock.owner(), job, lock.exclusive());
+    private void addHolder(long handle, RangeLock lock, Job job, long sinceNs) {
+        holders.onGranted(lock.owner(), job, lock.exclusive(), sinceNs);
         byHandle.computeIfAbsent(handle, _ -> new LinkedHashSet<>()).add(lock.owner());
         updateRecord();
     }
@@ -192,13 +194,23 @@ final class LockedInode {
             return;
         }
         Set<Fact> held = new HashSet<>();
-        holders.released().forEach(lock -> held.add(new RecentLock(inode, lock.job().id())));
+        holders.released()
+                .forEach(
+                        lock ->
+                                held.add(
+                                        new RecentLock(
+                                                inode,
+                                                lock.job().id(),
+                                                lock.sinceNs(),
+                                                lock.untilNs(),
+                                                lock.exclusive(),
+                                                lock.exposed())));
         if (sent != null && sent.op instanceof LockOp.Lock lock) {
             held.add(new PendingLock(inode, lock.range()));
         }
         forEachHolder(
                 (handle, owner, holder) ->
-                        held.add(new HeldLock(handle, holder.job().id(), owner)));
+                        held.add(new HeldLock(handle, holder.job().id(), owner, holder.sinceNs())));
         for (Fact lock : held) {
             if (recorded.add(lock)) {
                 record.add(lock);
@@ -228,55 +240,32 @@ final class LockedInode {
                 });
     }
 
-    /** Whether the server knows all that it needs to know, and no call is using this inode. */
-    boolean isAtRest() {
-        return waiters.isEmpty() && sent == null && pendingOps.isEmpty();
-    }
-
-    /** Describes the locks for a successor, which continues the session. */
-    LocksOfInode describe() {
-        var described =
-                LocksOfInode.newBuilder()
-                        .setInode(inode.value())
-                        .setHeld(LockCodec.set(own.held(), delegated));
-        forEachHolder(
-                (handle, owner, holder) ->
-                        described.addHandles(
-                                LockingHandle.newBuilder()
-                                        .setHandle(handle)
-                                        .setOwner(
-                                                LockCodec.encode(
-                                                        new RangeLock(
-                                                                owner,
-                                                                holder.exclusive(),
-                                                                0,
-                                                                0,
-                                                                0)))
-                                        .setJob(holder.job().id())));
-        return described.build();
-    }
-
-    /** Takes over what {@link #describe} has returned in the previous process. */
-    void inherit(LocksOfInode described, SessionId session, IntFunction<Job> jobOf) {
-        delegated = described.getHeld().getDelegated();
-        LockCodec.locks(session, described.getHeld()).forEach(own::put);
-        for (LockingHandle each : described.getHandlesList()) {
-            addHolder(
-                    each.getHandle(),
-                    LockCodec.decode(session, each.getOwner()),
-                    jobOf.apply(each.getJob()));
-        }
-    }
-
-    /** Takes over the locks that the server has passed on from the session of a crashed process. */
-    void inherit(RecordedLocks locks, SessionId session, IntFunction<Job> jobOf) {
-        locks.ranges(session).forEach(own::put);
+    /**
+     * Takes over the locks of the previous process. The server may have more of them, and waits or
+     * a delegation, so it must be told before any other request.
+     */
+    void inherit(RecordedLocks locks, IntFunction<Job> jobOf) {
+        long nowNs = System.nanoTime();
+        locks.ranges().forEach(own::put);
         for (HeldLock holder : locks.holders()) {
-            var owner = new LockOwner(session, holder.owner().kind(), holder.owner().number());
-            for (RangeLock lock : own.held(new RangeLock(owner, false, 0, RangeLock.END_MAX, 0))) {
-                addHolder(holder.handle(), lock, jobOf.apply(holder.job()));
+            // The time may be from another boot, and 0.3.0 has recorded none.
+            long sinceNs = holder.sinceNs() - nowNs < 0 ? holder.sinceNs() : nowNs;
+            for (RangeLock lock :
+                    own.held(new RangeLock(holder.owner(), false, 0, RangeLock.END_MAX, 0))) {
+                addHolder(holder.handle(), lock, jobOf.apply(holder.job()), sinceNs);
             }
         }
+        for (RecentLock lock : locks.released()) {
+            holders.inherit(
+                    new ReleasedLock(
+                            jobOf.apply(lock.job()),
+                            lock.sinceNs(),
+                            lock.untilNs(),
+                            lock.exclusive(),
+                            lock.exposed()));
+        }
+        updateRecord();
+        pendingOps.add(new LockOp.Keep(own.held()));
     }
 
     /**

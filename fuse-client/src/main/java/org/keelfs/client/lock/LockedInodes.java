@@ -9,9 +9,9 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
 import java.util.function.IntFunction;
+import java.util.function.LongFunction;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.api.Job;
 import org.keelfs.client.lock.LockHolders.Holder;
@@ -20,15 +20,13 @@ import org.keelfs.client.lock.LockedInode.Waiter;
 import org.keelfs.client.meta.RestartedServer;
 import org.keelfs.client.restart.Fact;
 import org.keelfs.client.restart.MountRecord;
+import org.keelfs.client.restart.MountRecord.Facts;
 import org.keelfs.lock.LockOp;
 import org.keelfs.lock.LockResult;
 import org.keelfs.lock.LockResult.Status;
 import org.keelfs.lock.RangeLock;
 import org.keelfs.model.InodeId;
-import org.keelfs.model.SessionId;
 import org.keelfs.wire.proto.MetadataProto.LockNoticeRequest;
-import org.keelfs.wire.proto.RestartProto.LocksOfInode;
-import org.keelfs.wire.proto.RestartProto.ReleasedSession;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -116,46 +114,37 @@ public final class LockedInodes {
     // ---- restarts ----
 
     /**
-     * Describes all locks for a successor, which continues the session.
+     * Takes over the locks of the previous process, before any event can concern them.
      *
-     * @throws FsException EAGAIN while a request about a lock is in progress
+     * @param firstNumber above the numbers of all earlier requests and waits of the session
+     * @param inodeOf gives the inode of a handle, or null if the handle was being closed
      */
-    public void describe(ReleasedSession.Builder session) {
-        for (LockedInode s : inodes.values()) {
-            synchronized (s) {
-                FsException.require(s.isAtRest(), Errno.EAGAIN, "a file lock is being changed");
-                if (s.delegated || !s.own.isIdle()) {
-                    session.addLocks(s.describe());
-                }
-            }
-        }
-        session.setLastLockSequence(calls.sequence.get()).setLastLockWaiter(lastWaiter.get());
+    public void inherit(
+            Facts facts,
+            long firstNumber,
+            LongFunction<@Nullable InodeId> inodeOf,
+            IntFunction<Job> jobOf) {
+        calls.sequence.set(firstNumber);
+        lastWaiter.set(firstNumber);
+        facts.of(Fact.LostLock.class).forEach(lock -> markLost(lock.handle()));
+        RecordedLocks.of(facts, inodeOf)
+                .forEach(
+                        (inode, locks) -> {
+                            LockedInode s = made(inode);
+                            synchronized (s) {
+                                s.inherit(locks, jobOf);
+                            }
+                            inodes.put(inode, s);
+                        });
     }
 
-    /** Takes over the locks of the previous process, before this one calls the server. */
-    public void inherit(ReleasedSession released, IntFunction<Job> jobOf) {
-        var session = new SessionId(released.getSession().getSession());
-        calls.sequence.set(released.getLastLockSequence());
-        lastWaiter.set(released.getLastLockWaiter());
-        for (LocksOfInode described : released.getLocksList()) {
-            LockedInode s = made(new InodeId(described.getInode()));
-            synchronized (s) {
-                s.inherit(described, session, jobOf);
-            }
-            inodes.put(s.inode, s);
-        }
-    }
-
-    /**
-     * Takes over the locks that the server has passed on from the session of a crashed process,
-     * before any event can concern them.
-     */
-    public void inherit(RecordedLocks locks, SessionId session, IntFunction<Job> jobOf) {
-        LockedInode s = made(locks.inode());
-        synchronized (s) {
-            s.inherit(locks, session, jobOf);
-        }
-        inodes.put(s.inode, s);
+    /** Tells the server which locks this process has taken over. Never waits. */
+    public void onTakenOver() {
+        List<Runnable> requests =
+                inodes.values().stream()
+                        .<Runnable>map(s -> () -> calls.finishInBackground(s))
+                        .toList();
+        blocking.execute(() -> RestartedServer.runAll(requests, blocking));
     }
 
     // ---- events ----

@@ -5,79 +5,73 @@ import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.function.Function;
 import java.util.function.LongFunction;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.client.restart.Fact;
 import org.keelfs.client.restart.Fact.HeldLock;
 import org.keelfs.client.restart.Fact.LockedRange;
 import org.keelfs.client.restart.Fact.PendingLock;
 import org.keelfs.client.restart.MountRecord.Facts;
 import org.keelfs.lock.InodeLocks;
+import org.keelfs.lock.LockOwner;
 import org.keelfs.lock.RangeLock;
 import org.keelfs.model.InodeId;
-import org.keelfs.model.SessionId;
 
 /**
- * The file locks that applications held on one inode when the process of their mount crashed, as
- * the mount's record has them.
+ * The file locks of one inode, as the previous process of the mount has recorded them.
  *
- * @param recorded the locked ranges, each with the session that held it when it was recorded. The
- *     ranges of a call that was in progress may overlap.
+ * @param recorded the locked ranges. Those of a call that was in progress may overlap
  * @param pending the requests to which the server had not replied
  */
-public record RecordedLocks(
-        InodeId inode, List<HeldLock> holders, List<RangeLock> recorded, List<RangeLock> pending) {
+record RecordedLocks(
+        List<HeldLock> holders,
+        List<RangeLock> recorded,
+        List<RangeLock> pending,
+        List<Fact.RecentLock> released) {
+    private RecordedLocks() {
+        this(new ArrayList<>(), new ArrayList<>(), new ArrayList<>(), new ArrayList<>());
+    }
+
     /**
-     * Collects the locks of all inodes that have a holder.
+     * Collects the locks of all inodes on which the server may have any.
      *
      * @param inodeOf gives the inode of a handle, or null if the handle was being closed
      */
-    public static List<RecordedLocks> of(Facts facts, LongFunction<@Nullable InodeId> inodeOf) {
+    static Map<InodeId, RecordedLocks> of(Facts facts, LongFunction<@Nullable InodeId> inodeOf) {
         Map<InodeId, RecordedLocks> all = new LinkedHashMap<>();
+        Function<InodeId, RecordedLocks> of =
+                inode -> all.computeIfAbsent(inode, _ -> new RecordedLocks());
+        facts.of(Fact.LockedFile.class)
+                .forEach(file -> all.putIfAbsent(file.inode(), new RecordedLocks()));
         for (HeldLock holder : facts.of(HeldLock.class).toList()) {
             if (inodeOf.apply(holder.handle()) instanceof InodeId inode) {
-                all.computeIfAbsent(
-                                inode,
-                                _ ->
-                                        new RecordedLocks(
-                                                inode,
-                                                new ArrayList<>(),
-                                                new ArrayList<>(),
-                                                new ArrayList<>()))
-                        .holders
-                        .add(holder);
+                of.apply(inode).holders.add(holder);
             }
         }
-        for (LockedRange range : facts.of(LockedRange.class).toList()) {
-            // A range without a holder was being locked or released, and the kernel repeats that.
-            if (all.get(range.inode()) instanceof RecordedLocks locks
-                    && locks.holders.stream()
-                            .anyMatch(holder -> holder.owner().equals(range.lock().owner()))) {
-                locks.recorded.add(range.lock());
-            }
-        }
-        for (PendingLock request : facts.of(PendingLock.class).toList()) {
-            if (all.get(request.inode()) instanceof RecordedLocks locks) {
-                locks.pending.add(request.lock());
-            }
-        }
-        return all.values().stream().filter(locks -> !locks.ranges().isEmpty()).toList();
-    }
-
-    /** The locks that applications can rely on, as those of one of the recorded sessions. */
-    public List<RangeLock> ranges() {
-        return ranges(holders.getFirst().owner().session());
+        facts.of(LockedRange.class)
+                .forEach(range -> of.apply(range.inode()).recorded.add(range.lock()));
+        facts.of(PendingLock.class)
+                .forEach(request -> of.apply(request.inode()).pending.add(request.lock()));
+        facts.of(Fact.RecentLock.class).forEach(lock -> of.apply(lock.inode()).released.add(lock));
+        return all;
     }
 
     /**
-     * The locks that applications can rely on, as those of this session. A byte that was being
-     * converted counts as shared until the kernel repeats the conversion.
+     * The locks that applications can rely on. A range without a holder was being locked or
+     * released, and a byte that was being converted counts as shared, until the kernel repeats that
+     * request.
      */
-    List<RangeLock> ranges(SessionId session) {
+    List<RangeLock> ranges() {
+        Set<LockOwner> owners = holders.stream().map(HeldLock::owner).collect(Collectors.toSet());
         var merged = new InodeLocks();
         recorded.stream()
+                .filter(lock -> owners.contains(lock.owner()))
                 .sorted(Comparator.comparing(RangeLock::exclusive).reversed())
-                .forEach(lock -> merged.put(lock.in(session)));
-        pending.forEach(lock -> merged.beginConversion(lock.in(session)));
+                .forEach(merged::put);
+        pending.forEach(merged::beginConversion);
         return merged.held();
     }
 }

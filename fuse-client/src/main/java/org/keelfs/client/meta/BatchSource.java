@@ -1,5 +1,8 @@
 package org.keelfs.client.meta;
 
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.wire.proto.MetadataProto.CommandResult;
 import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
 
 /**
@@ -9,6 +12,19 @@ import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
 public interface BatchSource {
     /** Number of commands, the same for all attempts. */
     int count();
+
+    /** Returns the first sequence number, and records it for a successor. Called once. */
+    default long number(CommandNumbers numbers) {
+        return numbers.begin(count());
+    }
+
+    /**
+     * Called before the sequence numbers are acknowledged, after which the server forgets its
+     * replies.
+     *
+     * @param results null if the outcome stays unknown
+     */
+    default void onEnded(@Nullable List<CommandResult> results) {}
 
     /** Adds the commands, and the marks for them. */
     void addTo(SubmitRequest.Builder request);

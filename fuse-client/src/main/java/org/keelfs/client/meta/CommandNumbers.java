@@ -2,6 +2,9 @@ package org.keelfs.client.meta;
 
 import java.util.TreeSet;
 import org.keelfs.base.Invariant;
+import org.keelfs.client.restart.Fact;
+import org.keelfs.client.restart.MountRecord;
+import org.keelfs.client.restart.MountRecord.Cell;
 
 /**
  * Assigns sequence numbers to the commands of a session and tracks which are awaiting a reply, so
@@ -12,13 +15,25 @@ public final class CommandNumbers {
     /** The first sequence number of each batch that is awaiting a reply. */
     private final TreeSet<Long> unanswered = new TreeSet<>();
 
+    private final long session;
+    private final Cell recorded;
     private long next = 1;
+
+    CommandNumbers(long session, MountRecord record) {
+        this.session = session;
+        this.recorded = record.cell();
+    }
+
+    /** The session whose commands these are. */
+    public long session() {
+        return session;
+    }
 
     /** Numbers {@code count} commands and returns the first number. */
     public synchronized long begin(int count) {
         Invariant.check(count > 0, "an empty batch would share its number with the next one");
         long first = next;
-        next += count;
+        continueAt(next + count);
         unanswered.add(first);
         return first;
     }
@@ -28,14 +43,25 @@ public final class CommandNumbers {
         unanswered.remove(first);
     }
 
-    /** Returns the number of the next command, or 0 while a batch is awaiting its reply. */
-    synchronized long nextIfIdle() {
-        return unanswered.isEmpty() ? next : 0;
+    /** The first number that no command has used. */
+    public synchronized long next() {
+        return next;
     }
 
-    /** Continues the numbering of the previous process of this session. */
+    /** Skips all numbers below this one, such as those of the previous process of this session. */
     synchronized void continueAt(long number) {
-        next = number;
+        next = Math.max(next, number);
+        recorded.set(new Fact.NextCommand(session, next));
+    }
+
+    /** Records that a batch of the previous process is awaiting its reply. */
+    synchronized void inherit(long first) {
+        unanswered.add(first);
+    }
+
+    /** The session has ended. */
+    void forget() {
+        recorded.clear();
     }
 
     /** The highest number up to which no command will be sent again. */

@@ -1,7 +1,6 @@
 package org.keelfs.client.meta;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
-import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
 import java.time.Duration;
 import java.util.List;
@@ -15,7 +14,6 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.Function;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Deadlines;
@@ -23,6 +21,8 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.base.TransferProgress;
+import org.keelfs.client.restart.MountRecord;
+import org.keelfs.client.restart.MountRecord.Facts;
 import org.keelfs.model.SessionPrivileges;
 import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcCaller;
@@ -33,13 +33,11 @@ import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.InodePool;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionRequest;
 import org.keelfs.wire.proto.MetadataProto.CommandResult;
-import org.keelfs.wire.proto.MetadataProto.Estate;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
 import org.keelfs.wire.proto.MetadataProto.RenewReply;
 import org.keelfs.wire.proto.MetadataProto.RenewRequest;
 import org.keelfs.wire.proto.MetadataProto.SubmitReply;
 import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
-import org.keelfs.wire.proto.RestartProto.ReleasedSession;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -135,6 +133,16 @@ public final class MetadataSession implements AutoCloseable {
         return deadlines;
     }
 
+    /** The record in which the parts of the mount keep their state for a successor. */
+    public MountRecord record() {
+        return config.record();
+    }
+
+    /** The first sequence number that the session has not used. */
+    public long nextCommand() {
+        return current().commands.next();
+    }
+
     public long id() {
         return current().id;
     }
@@ -142,6 +150,11 @@ public final class MetadataSession implements AutoCloseable {
     /** Changes when the server restarts, before {@link SessionListener#onServerRestarted}. */
     public long serverIncarnation() {
         return current().incarnation();
+    }
+
+    /** The time for which a renewal extends the leases, at most. */
+    public Duration leaseTerm() {
+        return Duration.ofMillis(current().leaseTermMs);
     }
 
     public VolumeInfo volume() {
@@ -282,8 +295,9 @@ public final class MetadataSession implements AutoCloseable {
      */
     public List<CommandResult> submit(BatchSource commands, Consumer<SubmitReply> onArrival) {
         OpenSession in = current();
-        long first = in.commands.begin(commands.count());
+        long first = commands.number(in.commands);
         boolean repeats = false;
+        List<CommandResult> results = null;
         try {
             SubmitReply reply =
                     call(
@@ -292,7 +306,8 @@ public final class MetadataSession implements AutoCloseable {
                             ServerReplies.ifComplete(commands.count(), onArrival),
                             in.id);
             ServerReplies.requireComplete(commands.count(), reply);
-            return reply.getResultsList();
+            results = reply.getResultsList();
+            return results;
         } catch (FsException e) {
             repeats = isCurrent(in.id) && !closed && commands.onGivenUp();
             if (repeats) {
@@ -301,9 +316,18 @@ public final class MetadataSession implements AutoCloseable {
             throw e;
         } finally {
             if (!repeats) {
-                in.commands.end(first);
+                end(in, first, commands, results);
             }
         }
+    }
+
+    private static void end(
+            OpenSession in,
+            long first,
+            BatchSource commands,
+            @Nullable List<CommandResult> results) {
+        commands.onEnded(results);
+        in.commands.end(first);
     }
 
     /** Learns the outcome of a batch whose caller no longer waits. */
@@ -352,7 +376,7 @@ public final class MetadataSession implements AutoCloseable {
         OpenSession in = current();
         return in.id == sessionId
                 ? repeatUntilReplied(
-                        in, in.commands.begin(commands.count()), commands, onArrival, refusedMaxMs)
+                        in, commands.number(in.commands), commands, onArrival, refusedMaxMs)
                 : null;
     }
 
@@ -375,22 +399,22 @@ public final class MetadataSession implements AutoCloseable {
                                         () -> in.request(first, commands),
                                         deadlines.ofAttempts().timeoutMs());
                 ServerReplies.requireComplete(commands.count(), reply);
-                in.commands.end(first);
                 in.learnPool(reply);
+                end(in, first, commands, reply.getResultsList());
                 return reply.getResultsList();
             } catch (RpcException e) {
                 if (e.status() == RpcStatus.SESSION_GONE) {
                     onSessionGone(in.id);
-                    return null;
+                    break;
                 }
                 if (commands.isGivenUp() && !ServerReplies.isRetryable(e.status())) {
                     // No repetition will get another reply, and no caller is waiting for one.
-                    in.commands.end(first);
+                    end(in, first, commands, null);
                     return null;
                 }
                 mayBeDone |= e.status() != RpcStatus.BUSY;
                 if (!mayBeDone && (System.nanoTime() - beganNs) / 1_000_000 > refusedMaxMs) {
-                    in.commands.end(first);
+                    end(in, first, commands, null);
                     throw new FsException(Errno.EIO, "SUBMIT: " + e.getMessage());
                 }
                 if (ServerReplies.isRetryable(e.status())) {
@@ -407,6 +431,9 @@ public final class MetadataSession implements AutoCloseable {
                 LOG.warn("SUBMIT: {}, trying again", e.getMessage());
             }
             retries.pause();
+        }
+        if (!closed) {
+            commands.onEnded(null);
         }
         return null;
     }
@@ -452,16 +479,11 @@ public final class MetadataSession implements AutoCloseable {
     }
 
     private void openNew() {
-        openNew(null, _ -> {});
-    }
-
-    private void openNew(@Nullable Estate estate, Consumer<OpenSessionReply> beforeUse) {
         opening.lock();
         try {
             long askedNs = clock.sinceBootNs();
-            OpenSessionReply reply = opener.open(estate);
-            beforeUse.accept(reply);
-            use(new OpenSession(reply));
+            OpenSessionReply reply = opener.open();
+            use(new OpenSession(reply, record()));
             news.learn(reply.getDiskFull(), reply.getHasQuotas());
             noteServerTime(reply.getServerTimeMs());
             term.extend(askedNs, reply.getLeaseTermMs());
@@ -477,6 +499,8 @@ public final class MetadataSession implements AutoCloseable {
     private void use(OpenSession next) {
         synchronized (term) {
             term.end();
+            OpenSession previous = session;
+            record().change(() -> next.replaceInRecord(previous));
             session = next;
         }
         admission.onAdmitted();
@@ -492,98 +516,44 @@ public final class MetadataSession implements AutoCloseable {
 
     // ---- restarts ----
 
-    /**
-     * Stops all calls to the server, and describes the session for a successor. The caller must
-     * either end this process or call {@link #thaw}, even after a failure. Never waits.
-     *
-     * @param unused gives the inode numbers that no command has used
-     * @throws FsException EAGAIN while a call is in flight or the session is being recovered
-     */
-    public ReleasedSession.Builder freeze(Supplier<InodePool> unused) {
-        FsException.require(
-                rpc.tryFreeze(), Errno.EAGAIN, "a call to the metadata server has no reply");
-        OpenSession s = current();
-        long nextCommand = s.commands.nextIfIdle();
-        FsException.require(
-                nextCommand != 0
-                        && leasesLeftNs() > 0
-                        && !s.isBehind()
-                        && !s.recovering.get()
-                        && !opening.isLocked(),
-                Errno.EAGAIN,
-                "the metadata server has not confirmed the session");
-        return ReleasedSession.newBuilder()
-                .setSession(s.describe(unused.get()))
-                .setNextCommand(nextCommand);
+    /** Stops all calls to the server, so that the record describes the session from now on. */
+    public void freeze() {
+        rpc.setFrozen(true);
     }
 
     /** Allows calls to the server again, after {@link #freeze}. */
     public void thaw() {
-        if (rpc.thaw()) {
-            pauses.wakeAll();
-        }
+        rpc.setFrozen(false);
+        pauses.wakeAll();
     }
 
     /**
-     * Continues the session that the previous process of this mount has released, in place of the
+     * Continues the session that the previous process of this mount has recorded, in place of the
      * current one. Waits for one attempt to renew it.
      *
      * @param mountId the identity of the mount, for later sessions
      * @param inherit takes over the leases and locks, at a time when no event can concern them
      */
-    public void continueSession(ReleasedSession released, byte[] mountId, Runnable inherit) {
-        var next = new OpenSession(released.getSession());
-        next.commands.continueAt(released.getNextCommand());
+    public void continueSession(Facts facts, byte[] mountId, Runnable inherit) {
+        OpenSession next = OpenSession.inherited(facts, record());
         opening.lock();
         try {
-            rpc.freeze();
+            freeze();
             opener.useIdentity(mountId);
             resumable = true;
             // This ends the term, so that the inherited leases are valid only after a renewal.
             use(next);
             inherit.run();
-        } finally {
             thaw();
+        } finally {
             opening.unlock();
         }
         renew(next);
     }
 
-    /**
-     * Opens a session under the identity of a mount whose process has crashed, in place of the
-     * current one. The server then evicts the session of that process. Waits for the server.
-     *
-     * @param estate the locks and leases that the new session should get from the evicted one
-     * @param inherit takes over those that it has got, at a time when no event can concern them
-     */
-    public void replaceSession(byte[] mountId, Estate estate, Consumer<OpenSessionReply> inherit) {
-        opening.lock();
-        try {
-            opener.useIdentity(mountId);
-            resumable = true;
-            openNew(estate, inherit);
-        } finally {
-            opening.unlock();
-        }
-    }
-
-    /**
-     * Renews the session of a crashed process once, so that the server does not suspend it before
-     * {@link #replaceSession}. Never waits, and ignores a failure.
-     */
-    public void renewCrashed(byte[] mountId) {
-        var request = current().renewal(0).setCrashedMountId(ByteString.copyFrom(mountId)).build();
-        var _ = rpc.call(Rpcs.RENEW, request, RENEW_ATTEMPT_MS);
-    }
-
     /** Closes a session that this process has used before the current one. Waits for the server. */
     public void closeFormer(long sessionId) {
         close(CloseSessionRequest.newBuilder().setSession(sessionId).build());
-    }
-
-    /** For how long after its last renewal a process may let the kernel cache anything. */
-    public Duration kernelTerm() {
-        return Duration.ofMillis(current().leaseTermMs - config.leaseMarginMs());
     }
 
     private void noteServerTime(long serverTimeMs) {

@@ -1,6 +1,7 @@
 package org.keelfs.client.meta;
 
 import com.google.protobuf.ByteString;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.keelfs.base.LockOrder;
@@ -16,6 +17,8 @@ import org.keelfs.wire.proto.MetadataProto.ReadDirectoryReply;
 import org.keelfs.wire.proto.MetadataProto.ReadDirectoryRequest;
 import org.keelfs.wire.proto.MetadataProto.StatfsReply;
 import org.keelfs.wire.proto.MetadataProto.StatfsRequest;
+import org.keelfs.wire.proto.MetadataProto.TakeOverReply;
+import org.keelfs.wire.proto.MetadataProto.TakeOverRequest;
 
 /**
  * Read-only namespace calls to the metadata server. File system errors are returned in the replies.
@@ -86,5 +89,15 @@ public record NamespaceClient(
     public CompletableFuture<StatfsReply> statfsAsync() {
         return session.callAsync(
                 Rpcs.STATFS, id -> StatfsRequest.newBuilder().setSession(id).build());
+    }
+
+    /**
+     * Describes WRITE leases of the session, and optionally its pins, to a new process of the
+     * mount.
+     */
+    public TakeOverReply takeOver(List<InodeId> inodes, boolean wantsPins) {
+        var request = TakeOverRequest.newBuilder().setWantsPins(wantsPins);
+        inodes.forEach(inode -> request.addInodes(inode.value()));
+        return session.call(Rpcs.TAKE_OVER, id -> request.setSession(id).build());
     }
 }

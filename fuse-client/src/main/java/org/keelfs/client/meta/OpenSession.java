@@ -1,6 +1,11 @@
 package org.keelfs.client.meta;
 
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.client.restart.Fact;
+import org.keelfs.client.restart.MountRecord;
+import org.keelfs.client.restart.MountRecord.Cell;
+import org.keelfs.client.restart.MountRecord.Facts;
 import org.keelfs.model.SessionPrivileges;
 import org.keelfs.schema.InodePool;
 import org.keelfs.wire.PrivilegesCodec;
@@ -23,7 +28,14 @@ final class OpenSession {
     final SessionPrivileges privileges;
     final long leaseTermMs;
     final long renewMs;
-    public final CommandNumbers commands = new CommandNumbers();
+    public final CommandNumbers commands;
+
+    private final OpenSessionReply opened;
+    private final Cell recorded;
+    private final Cell recordedReclaim;
+
+    /** The incarnation to which RESUME may have been sent, or 0. */
+    private volatile long resumingIncarnation;
 
     /** Only one task at a time reclaims from a restarted server. */
     final AtomicBoolean recovering = new AtomicBoolean();
@@ -46,8 +58,12 @@ final class OpenSession {
      */
     volatile boolean replaying;
 
-    public OpenSession(OpenSessionReply reply) {
+    public OpenSession(OpenSessionReply reply, MountRecord record) {
         id = reply.getSession();
+        opened = reply.toBuilder().clearKeys().clearRevokedNodes().build();
+        commands = new CommandNumbers(id, record);
+        recorded = record.cell();
+        recordedReclaim = record.cell();
         volume = reply.getVolume();
         privileges =
                 reply.hasRights()
@@ -60,22 +76,50 @@ final class OpenSession {
         pool = decode(reply.getInodePool());
     }
 
-    /** Describes the session for a successor, as if the server had just opened it. */
-    OpenSessionReply describe(InodePool unused) {
-        return OpenSessionReply.newBuilder()
-                .setSession(id)
-                .setVolume(volume)
-                .setRights(PrivilegesCodec.encode(privileges))
-                .setLeaseTermMs((int) leaseTermMs)
-                .setRenewMs((int) renewMs)
-                .setServerIncarnation(incarnation)
-                .setInodePool(
-                        InodePoolValue.newBuilder()
-                                .setNext(unused.next())
-                                .setEnd(unused.end())
-                                .setSpare(unused.spare())
-                                .setSpareEnd(unused.spareEnd()))
-                .build();
+    /** Returns the session that the previous process has recorded. */
+    static OpenSession inherited(Facts facts, MountRecord record) {
+        var s =
+                new OpenSession(
+                        facts.of(Fact.Session.class).findFirst().orElseThrow().opened(), record);
+        facts.of(Fact.Reclaimed.class)
+                .filter(fact -> fact.session() == s.id)
+                .forEach(
+                        fact -> {
+                            s.incarnation = fact.incarnation();
+                            s.onResuming(fact.resuming());
+                            s.onReclaimed(fact.incarnation());
+                        });
+        facts.of(Fact.UnusedInodes.class)
+                .filter(fact -> fact.session() == s.id)
+                .forEach(fact -> s.pool = fact.pool());
+        facts.of(Fact.NextCommand.class)
+                .filter(fact -> fact.session() == s.id)
+                .forEach(fact -> s.commands.continueAt(fact.sequence()));
+        facts.of(Fact.QueueSent.class).forEach(sent -> s.commands.inherit(sent.firstSequence()));
+        facts.of(Fact.BatchSent.class)
+                .filter(sent -> sent.batch().getSession() == s.id)
+                .forEach(sent -> s.commands.inherit(sent.batch().getFirstSequence()));
+        return s;
+    }
+
+    /** Makes this the session that a successor continues, in place of the previous one. */
+    void replaceInRecord(@Nullable OpenSession previous) {
+        recorded.set(new Fact.Session(opened));
+        if (previous != null) {
+            previous.recorded.clear();
+            previous.recordedReclaim.clear();
+            previous.commands.forget();
+        }
+    }
+
+    /** All leases and locks are judged, and RESUME is about to be sent to this incarnation. */
+    synchronized void onResuming(long at) {
+        resumingIncarnation = at;
+        recordedReclaim.set(new Fact.Reclaimed(id, reclaimedIncarnation, at));
+    }
+
+    boolean isResuming(long at) {
+        return resumingIncarnation == at;
     }
 
     /**
@@ -112,6 +156,7 @@ final class OpenSession {
      */
     public synchronized void onReclaimed(long from) {
         reclaimedIncarnation = from;
+        recordedReclaim.set(new Fact.Reclaimed(id, from, resumingIncarnation));
         suspended &= from != incarnation;
     }
 

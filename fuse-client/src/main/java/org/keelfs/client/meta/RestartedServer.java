@@ -130,7 +130,15 @@ public final class RestartedServer {
      * @param dirty files with dirty data
      */
     public void resume(Collection<InodeId> dirty) {
+        session.onResuming(incarnation);
         var _ = step(Rpcs.RESUME, dirty);
+    }
+
+    /**
+     * Whether only {@link #resume} is left to do, because the previous process has done the rest.
+     */
+    public boolean isResumeBegun() {
+        return session.isResuming(incarnation);
     }
 
     private @Nullable ResumeReply step(

@@ -1,5 +1,7 @@
 package org.keelfs.client.meta;
 
+import org.keelfs.client.restart.MountRecord;
+
 /**
  * The settings of a session with the metadata server.
  *
@@ -9,10 +11,12 @@ package org.keelfs.client.meta;
  * @param leaseMarginMs maximum clock drift during a lease term; leases expire this much earlier on
  *     the mount
  * @param resumable whether the server should suspend the session instead of evicting it
+ * @param record keeps the session for a successor
  */
 public record SessionConfig(
         String volume,
         byte[] mountId,
         long operationTimeoutMs,
         long leaseMarginMs,
-        boolean resumable) {}
+        boolean resumable,
+        MountRecord record) {}

@@ -1,7 +1,6 @@
 package org.keelfs.client.meta;
 
 import com.google.protobuf.ByteString;
-import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -10,7 +9,6 @@ import org.keelfs.rpc.RpcCaller;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.Rpcs;
-import org.keelfs.wire.proto.MetadataProto.Estate;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionRequest;
 
@@ -53,14 +51,12 @@ final class SessionOpener {
     /**
      * Opens a session. Takes a new identity when another mount uses the present one. ENOENT when
      * the volume does not exist, ENODEV when it was removed under this mount.
-     *
-     * @param estate what to take over from the previous session of this identity, or null
      */
-    OpenSessionReply open(@Nullable Estate estate) {
-        OpenSessionReply reply = ask(estate);
+    OpenSessionReply open() {
+        OpenSessionReply reply = ask();
         if (reply.getErrno() == Errno.EEXIST.number()) {
             mountId = listener.onIdentityInUse(reply.getMessage());
-            reply = ask(null);
+            reply = ask();
         }
         if (reply.getErrno() != 0) {
             throw new FsException(Errno.of(reply.getErrno()), reply.getMessage());
@@ -80,14 +76,14 @@ final class SessionOpener {
         mountId = id;
     }
 
-    private OpenSessionReply ask(@Nullable Estate estate) {
-        OpenSessionRequest.Builder builder =
+    private OpenSessionReply ask() {
+        OpenSessionRequest request =
                 OpenSessionRequest.newBuilder()
                         .setVolume(config.volume())
                         .setVolumeId(volumeId)
                         .setMountId(ByteString.copyFrom(mountId))
-                        .setReplacesPredecessor(true);
-        OpenSessionRequest request = (estate == null ? builder : builder.setEstate(estate)).build();
+                        .setReplacesPredecessor(true)
+                        .build();
         // A start must not wait for ever: the boot of its host may depend on it.
         Deadlines limit = volumeId == 0 ? deadlines.ofAttempts() : deadlines;
         long deadlineNs = limit.next();

@@ -28,7 +28,7 @@ import org.keelfs.client.activity.MountInspector;
 import org.keelfs.client.activity.WaitReasons;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.FileSystem;
-import org.keelfs.client.api.RequestGate;
+import org.keelfs.client.api.RequestScope;
 import org.keelfs.client.block.BlockDevices;
 import org.keelfs.client.block.BlockParts;
 import org.keelfs.client.cache.MetadataCache;
@@ -50,6 +50,7 @@ import org.keelfs.client.quorum.ChunkIo;
 import org.keelfs.client.quorum.NodeConnections;
 import org.keelfs.client.quorum.QuorumConfig;
 import org.keelfs.client.restart.MountRecord;
+import org.keelfs.client.restart.Receipts;
 import org.keelfs.client.vfs.Vfs;
 import org.keelfs.client.vfs.VfsOptions;
 import org.keelfs.config.TlsFiles;
@@ -144,9 +145,6 @@ public final class ClientStack implements AutoCloseable {
     private final SessionParts sessionParts;
     private final SessionTakeover takeover;
 
-    /** Whether this is a successor that has yet to take over its mount. */
-    private volatile boolean isOnTrial;
-
     /**
      * Whether the constructor has finished. The session delivers events before that, but has no
      * leases until then.
@@ -168,9 +166,12 @@ public final class ClientStack implements AutoCloseable {
         this.config = config;
         this.closers = closers;
         byte[] password = KeyKeeper.readPassword(config);
-        this.isOnTrial = adapter.isSuccessor();
+        if (!adapter.isSuccessor() && adapter.record().isKept()) {
+            var _ = adapter.record().take();
+            adapter.record().forgetInherited();
+        }
         this.identity =
-                isOnTrial
+                adapter.isSuccessor()
                         ? MountIdentity.forTrial(config.stateDir(), adapter.record())
                         : MountIdentity.take(config.stateDir());
         closers.push(identity::close);
@@ -184,7 +185,7 @@ public final class ClientStack implements AutoCloseable {
                         request -> request.fail(RpcStatus.BUSY, "the mount starts"));
         this.leader = newFinder(request -> incoming.get().onRequest(request));
         this.control = leader.side();
-        this.session = newSession(kind, incoming::set);
+        this.session = newSession(kind, adapter, incoming::set);
         leader.onNewLeader(session::onServerChanged);
         closers.push(session::close);
         long timeoutMs = config.timeoutMs(kind);
@@ -195,7 +196,7 @@ public final class ClientStack implements AutoCloseable {
 
         this.keeper = KeyKeeper.of(config, password, session);
         VolumeKeys keys = keeper.keys();
-        this.cache = new MetadataCache(config.inodesMax(), DIRECTORIES_MAX);
+        this.cache = new MetadataCache(config.inodesMax(), DIRECTORIES_MAX, adapter.record());
         this.plainNames = new PlainNames(keys, cache);
         NamespaceWriter names = newWriter(timeoutMs, adapter.record());
         var quorum = QuorumConfig.of(session.volume().getChunkBytes(), timeoutMs);
@@ -220,14 +221,14 @@ public final class ClientStack implements AutoCloseable {
                 new SessionParts(
                         session,
                         identity,
-                        names,
-                        locks,
                         io,
-                        nodes,
                         vfs,
-                        activity,
+                        data,
+                        cache,
+                        keys,
+                        new Receipts(adapter.record()),
                         adapter.record());
-        this.takeover = new SessionTakeover(sessionParts);
+        this.takeover = new SessionTakeover(sessionParts, adapter.isSuccessor());
         serving = true;
     }
 
@@ -273,7 +274,8 @@ public final class ClientStack implements AutoCloseable {
                 incoming);
     }
 
-    private MetadataSession newSession(ClientKind kind, Consumer<RpcHandler> incoming) {
+    private MetadataSession newSession(
+            ClientKind kind, AdapterParts adapter, Consumer<RpcHandler> incoming) {
         var progress = new PauseDetector(transport.progress(), System::nanoTime);
         var _ =
                 timer.scheduleWithFixedDelay(
@@ -284,7 +286,8 @@ public final class ClientStack implements AutoCloseable {
                         identity.id(),
                         config.timeoutMs(kind),
                         config.leaseMarginMs(),
-                        kind == ClientKind.DAEMON && !isOnTrial);
+                        kind == ClientKind.DAEMON && !adapter.isSuccessor(),
+                        adapter.record());
         return new MetadataSession(
                 sessionConfig,
                 new Events(),
@@ -342,9 +345,10 @@ public final class ClientStack implements AutoCloseable {
                 config.dataPath(session.volume().getChunkBytes(), timeoutMs),
                 io,
                 keeper.keys(),
-                names::areTruncationsKnownElseSend,
+                inode -> !takeover.isRestoring() && names.areTruncationsKnownElseSend(inode),
                 blocking,
-                timer);
+                timer,
+                session.record().pages());
     }
 
     private BlockParts newBlockParts(ChunkIo io) {
@@ -378,7 +382,7 @@ public final class ClientStack implements AutoCloseable {
     }
 
     private void startTasks(Jobs jobs) {
-        if (!isOnTrial) {
+        if (!takeover.isRestoring()) {
             serveMetrics();
         }
         // Each fsync(2) wakes this thread. A virtual one would wake two more threads of the JDK.
@@ -386,10 +390,10 @@ public final class ClientStack implements AutoCloseable {
         var _ = timer.scheduleWithFixedDelay(nodes::probe, PROBE_S, PROBE_S, TimeUnit.SECONDS);
         var _ =
                 timer.scheduleWithFixedDelay(
-                        () -> blocking.execute(vfs::sendSettled), 1, 1, TimeUnit.SECONDS);
+                        () -> inBackground(vfs::sendSettled), 1, 1, TimeUnit.SECONDS);
         var _ =
                 timer.scheduleWithFixedDelay(
-                        () -> blocking.execute(this::sweep), 1, 1, TimeUnit.MINUTES);
+                        () -> inBackground(this::sweep), 1, 1, TimeUnit.MINUTES);
         blocking.execute(
                 () -> {
                     while (!blocking.isShutdown()) {
@@ -402,6 +406,12 @@ public final class ClientStack implements AutoCloseable {
                         }
                     }
                 });
+    }
+
+    private void inBackground(Runnable task) {
+        if (!takeover.isRestoring()) {
+            blocking.execute(task);
+        }
     }
 
     private void sweep() {
@@ -425,8 +435,17 @@ public final class ClientStack implements AutoCloseable {
     }
 
     /** Returns the steps with which this process passes its session to a successor. */
-    public SessionRelease release(RequestGate gate) {
-        return new SessionRelease(sessionParts, gate);
+    public SessionRelease release() {
+        return new SessionRelease(sessionParts);
+    }
+
+    /** The scope in which an adapter runs the kernel's requests. */
+    public RequestScope requests() {
+        return sessionParts.receipts();
+    }
+
+    SessionParts parts() {
+        return sessionParts;
     }
 
     /** Returns the steps with which this process becomes the one that serves its mount. */
@@ -436,7 +455,7 @@ public final class ClientStack implements AutoCloseable {
 
     /** Takes what the previous process has held until its end: the state directory and a port. */
     public void onTakenOver() {
-        isOnTrial = false;
+
         serveMetrics();
         blocking.execute(
                 () -> {
@@ -608,7 +627,7 @@ public final class ClientStack implements AutoCloseable {
 
         @Override
         public void onSnapshotStep(RpcRequest request) {
-            if (serving) {
+            if (serving && !takeover.isRestoring()) {
                 new SnapshotSteps(vfs.finalFlush(), blockParts.io(), blocking).onRequest(request);
             } else {
                 request.fail(RpcStatus.BUSY, "the mount starts");
@@ -617,7 +636,10 @@ public final class ClientStack implements AutoCloseable {
 
         @Override
         public void onLockNotice(LockNoticeRequest notice) {
-            locks.events().onNotice(notice);
+            // The takeover ends all delegations and waits anyway.
+            if (serving && !takeover.isRestoring()) {
+                locks.events().onNotice(notice);
+            }
         }
 
         @Override
@@ -645,6 +667,10 @@ public final class ClientStack implements AutoCloseable {
 
         @Override
         public void onServerRestarted(RestartedServer server) {
+            if (server.isResumeBegun()) {
+                server.resume(vfs.inUse());
+                return;
+            }
             if (server.hasSuspended()) {
                 FsException.require(serving, Errno.EAGAIN, "the mount starts");
                 blockParts.io().yieldEpochs();
@@ -701,11 +727,6 @@ public final class ClientStack implements AutoCloseable {
         return vfs.finalFlush().unsaved().stream().map(plainNames::describe).toList();
     }
 
-    /** The files with lost changes that neither fsync(2) nor {@code keelfs sync} has reported. */
-    List<String> takeUnreportedLosses() {
-        return vfs.finalFlush().takeUnreported(true).stream().map(plainNames::describe).toList();
-    }
-
     private static boolean endsWithinASecond(java.util.concurrent.Future<?> done) {
         try {
             var _ = done.get(1, TimeUnit.SECONDS);
@@ -738,6 +759,7 @@ public final class ClientStack implements AutoCloseable {
      */
     public void abandon() {
         if (!session.isClosed()) {
+            session.thaw();
             session.close();
         }
     }

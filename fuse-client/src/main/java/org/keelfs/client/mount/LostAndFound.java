@@ -1,7 +1,9 @@
 package org.keelfs.client.mount;
 
+import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.time.Instant;
@@ -15,6 +17,7 @@ import java.util.NavigableMap;
 import java.util.TreeMap;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -85,22 +88,28 @@ final class LostAndFound {
     private final FileSystem files;
     private final LostFiles lost;
     private final KernelCache kernel;
+    private final SpoolWriter spool;
+
+    /** The file that the thread is saving. */
+    private volatile LostFiles.@Nullable LostFile saving;
+
     private final SecureRandom random = new SecureRandom();
     private final Thread thread = Thread.ofVirtual().name("keelfs-lost").unstarted(this::run);
 
-    /** The time in the name of the latest directory. Confined to the thread. */
+    /** The time in the name of the latest directory. Guarded by this object. */
     private Instant evicted = Instant.EPOCH;
 
     /**
      * Random suffix for a directory name that is taken. It is reused for as long as it works, so
-     * that the files share a directory. Confined to the thread.
+     * that the files share a directory. Guarded by this object.
      */
     private int suffix = random.nextInt();
 
     /** A directory and its path for the log. */
     private record Place(InodeId inode, String path) {}
 
-    LostAndFound(ClientStack stack, KernelCache kernel) {
+    LostAndFound(ClientStack stack, KernelCache kernel, Path stateDir) {
+        this.spool = new SpoolWriter(stack.parts(), stateDir);
         this.stack = stack;
         this.files = stack.fileSystem();
         this.lost = stack.vfs().lostFiles();
@@ -112,23 +121,38 @@ final class LostAndFound {
         thread.start();
     }
 
-    /** Waits a short time for the files that are left, and gives up the rest. */
+    /** Waits a short time for the files that are left, and writes the rest to the spool. */
     void stop() {
         long beganNs = System.nanoTime();
         while (lost.heldBytes() > 0 && System.nanoTime() - beganNs < END.toNanos()) {
             LockSupport.parkNanos(POLL.toNanos());
         }
-        if (lost.heldBytes() > 0) {
-            LOG.error("{} unsynced bytes have not reached lost+found", lost.heldBytes());
-        }
+        Stream.concat(Stream.ofNullable(saving), lost.takeAll().stream())
+                .forEach(file -> keepInSpool(file, "the mount ends"));
         thread.interrupt();
+    }
+
+    private void keepInSpool(LostFiles.LostFile file, @Nullable String why) {
+        String path = Printable.of(stack.path(file.inode()));
+        try {
+            LOG.error(
+                    "The unsynced bytes of {} wait in {} for the next mount, because lost+found does not take them: {}",
+                    path,
+                    spool.keep(file),
+                    why);
+        } catch (IOException | FsException e) {
+            LOG.error("The unsynced bytes of {} cannot be kept: {}; {}", path, why, e.getMessage());
+        }
     }
 
     private void run() {
         try {
             while (true) {
                 LostFiles.LostFile file = lost.take();
-                if (tryKeep(file)) {
+                saving = file;
+                boolean isKept = tryKeep(file);
+                saving = null;
+                if (isKept) {
                     lost.release(file);
                 } else {
                     lost.putBack(file);
@@ -144,7 +168,7 @@ final class LostAndFound {
      * Saves a file, and returns false if it needs another attempt. A missing reply is not treated
      * as a refusal.
      */
-    private boolean tryKeep(LostFiles.LostFile file) {
+    synchronized boolean tryKeep(LostFiles.LostFile file) {
         String path = stack.path(file.inode());
         try {
             LOG.warn(
@@ -160,10 +184,7 @@ final class LostAndFound {
                 LOG.debug("{} waits for lost+found: {}", file.inode(), e.getMessage());
                 return false;
             }
-            LOG.error(
-                    "The unsynced bytes of {} cannot be kept: {}",
-                    Printable.of(path),
-                    e.getMessage());
+            keepInSpool(file, e.getMessage());
         }
         return true;
     }

@@ -5,10 +5,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.Executor;
-import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
@@ -27,6 +24,7 @@ import org.keelfs.client.permissions.NoSetuidInSnapshots;
 import org.keelfs.client.permissions.SambaSharedFileSystem;
 import org.keelfs.client.restart.Fact;
 import org.keelfs.client.restart.MountRecord;
+import org.keelfs.client.restart.PrivateMemory;
 import org.keelfs.fuse.FuseMount;
 import org.keelfs.fuse.jnr.JnrMount;
 import org.keelfs.fuse.kernel.KernelConnection;
@@ -72,7 +70,10 @@ public final class Mount {
 
     private static final Duration POLL = Duration.ofSeconds(1);
 
-    private static final Duration REPORT_MAX = Duration.ofSeconds(2);
+    /**
+     * How long a new mount waits for the spool to be stored, before it shows the files without it.
+     */
+    private static final Duration SPOOL_WAIT = Duration.ofSeconds(20);
 
     private static final Duration UNMOUNT_MAX = Duration.ofSeconds(9);
 
@@ -85,10 +86,10 @@ public final class Mount {
     private final Jobs jobs;
     private final ClientStack stack;
     private final LostAndFound lostAndFound;
+    private final SpoolRestorer spools;
     private final Restarts restarts;
     private final CountDownLatch ended = new CountDownLatch(1);
-    private final Executor reports =
-            Executors.newSingleThreadExecutor(Thread.ofVirtual().factory());
+
     private volatile int exitCode = CLEAN;
 
     /** Opens the volume. */
@@ -109,8 +110,12 @@ public final class Mount {
         this.jobs = new Jobs(new LinuxProcessTable(), dir.toString(), record);
         var parts = new AdapterParts(adapter.activity(), kernel, jobs, record, isSuccessor);
         this.stack = ClientStack.open(config, ClientKind.DAEMON, dir.toString(), parts);
-        this.lostAndFound = new LostAndFound(stack, kernel);
-        this.restarts = new Restarts(stack, adapter, supervisor);
+        this.lostAndFound = new LostAndFound(stack, kernel, config.stateDir());
+        this.spools = new SpoolRestorer(config, stack, lostAndFound);
+        this.restarts = new Restarts(stack, spools, adapter, supervisor);
+        if (adapter instanceof KernelMount served && supervisor != null) {
+            served.serveIn(stack.requests());
+        }
     }
 
     /**
@@ -135,10 +140,11 @@ public final class Mount {
                 isJnr
                         ? JnrMount.prepare(dir, config.mountOptions())
                         : KernelMount.prepare(dir, config.mountOptions(), devices);
-        MountRecord record =
-                supervisor != null && config.restart() && !isJnr
-                        ? supervisor.record()
-                        : MountRecord.NONE;
+        var record = new MountRecord(new PrivateMemory());
+        if (supervisor != null && config.restart() && !isJnr) {
+            supervisor.shareMemory();
+            record = supervisor.record();
+        }
         var mount = new Mount(config, dir, adapter, supervisor, record, false);
         try {
             mount.startFirst();
@@ -164,6 +170,8 @@ public final class Mount {
     private void startFirst() throws IOException {
         boolean _ = config.stateDir().resolve(UNSAVED_FILE).toFile().delete();
         stack.takeover().asFirst(ProcessHandle.current().pid());
+        lostAndFound.start();
+        spools.start(SPOOL_WAIT);
         start(subtree.open(stack.fileSystem()), false);
         Runtime.getRuntime().addShutdownHook(new Thread(this::stop, "keelfs-stop"));
         KernelConnection connection =
@@ -181,6 +189,9 @@ public final class Mount {
                             .setSupervisor(supervisor.pid())
                             .build());
             supervisor.onMounted(dir, connection.abortFile(), obstacle.isEmpty());
+            if (obstacle.isEmpty() && adapter instanceof KernelMount served) {
+                supervisor.reportProgress(served::readsRequests);
+            }
         }
         if (obstacle.isEmpty()) {
             restarts.allow();
@@ -216,11 +227,16 @@ public final class Mount {
         FileSystem files = subtree.openAt(stack.fileSystem(), top);
         Duration paused = restarts.allowAfter(() -> start(files, isExported), pausedNs);
         stack.onTakenOver();
+        spools.start(Duration.ZERO);
         return paused;
     }
 
-    private void start(FileSystem files, boolean isExported) {
+    /** Begins to save the data that conflicts cost, which a takeover may already find. */
+    void startLostAndFound() {
         lostAndFound.start();
+    }
+
+    private void start(FileSystem files, boolean isExported) {
         adapter.start(forKernel(files, isExported), new Questions());
     }
 
@@ -240,10 +256,8 @@ public final class Mount {
             }
             onEnding();
             LOG.info("Unmounted {}", dir);
+            spools.stop();
             lostAndFound.stop();
-            CompletableFuture.runAsync(() -> {}, reports)
-                    .completeOnTimeout(null, REPORT_MAX.toMillis(), TimeUnit.MILLISECONDS)
-                    .join();
             exitCode = finish();
             return exitCode;
         } catch (RuntimeException e) {
@@ -253,11 +267,6 @@ public final class Mount {
         } finally {
             ended.countDown();
         }
-    }
-
-    /** Runs a report on a thread of its own. The mount gives it some time before it ends. */
-    void reportInBackground(CrashReport report) {
-        reports.execute(report);
     }
 
     private void onEnding() {
@@ -350,30 +359,49 @@ public final class Mount {
     }
 
     private int finish() {
-        List<String> unsaved = stack.flush();
-        if (unsaved.isEmpty()) {
-            // This is the last chance to report what a crash has lost.
-            List<String> lost =
-                    stack.takeover().self().crashes() == 0
-                            ? List.of()
-                            : stack.takeUnreportedLosses();
+        if (stack.flush().isEmpty()) {
             stack.close();
-            return lost.isEmpty() ? CLEAN : report(lost, config.stateDir());
+            return CLEAN;
         }
-        int code = report(unsaved, config.stateDir());
-        stack.abandon(); // Otherwise the session would stay suspended for days.
-        return code;
+        return keepUnsaved();
+    }
+
+    /**
+     * Leaves the changes that the servers lack to the next mount, and returns the exit code. Runs
+     * once.
+     */
+    synchronized int keepUnsaved() {
+        if (exitCode == UNSAVED) {
+            return UNSAVED;
+        }
+        exitCode = UNSAVED;
+        List<String> unsaved = stack.unsaved();
+        try {
+            Path file = new SpoolWriter(stack.parts(), config.stateDir()).keepSession();
+            unsaved.forEach(name -> LOG.error("Unsaved data is kept for the next mount: {}", name));
+            LOG.error("The next mount with the same state-dir stores the spool file {}", file);
+            writeNames(unsaved, config.stateDir());
+            return UNSAVED;
+        } catch (IOException | FsException e) {
+            LOG.error("The spool cannot be written: {}", e.toString());
+            stack.abandon(); // Otherwise the session would stay suspended for days.
+            return report(unsaved, config.stateDir());
+        }
     }
 
     /** Logs and stores the names of files with lost changes, and returns the exit code for that. */
     static int report(List<String> unsaved, Path stateDir) {
         unsaved.forEach(file -> LOG.error("Unsaved data is lost: {}", file));
+        writeNames(unsaved, stateDir);
+        return UNSAVED;
+    }
+
+    private static void writeNames(List<String> unsaved, Path stateDir) {
         try {
             Files.write(stateDir.resolve(UNSAVED_FILE), unsaved);
         } catch (IOException e) {
             LOG.error("The names of unsaved files could not be written to {}", stateDir, e);
         }
-        return UNSAVED;
     }
 
     /** Handles a signal. The process ends with the right code when everything is written. */
@@ -391,7 +419,8 @@ public final class Mount {
             }
             if (!ended.await(STOP_S, TimeUnit.SECONDS)) {
                 LOG.error("Gave up after {} s", STOP_S);
-                exitCode = report(stack.unsaved(), config.stateDir());
+                spools.stop();
+                exitCode = keepUnsaved();
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

@@ -20,7 +20,7 @@ import org.keelfs.wire.proto.RestartProto.MountHead;
  */
 final class MountHeads {
     /** The format of restart.proto and of the mount's record (docs/design/releases.md). */
-    private static final int FORMAT = 1;
+    private static final int FORMAT = 2;
 
     private MountHeads() {}
 
@@ -28,7 +28,6 @@ final class MountHeads {
             MountConfig config, Path mountPoint, int volume, InodeId top, KernelConnection kernel)
             throws IOException {
         return configuration(config).toBuilder()
-                .setFormat(FORMAT)
                 .setMountPoint(mountPoint.toString())
                 .setVolume(volume)
                 .setTop(top.value())
@@ -45,7 +44,10 @@ final class MountHeads {
 
     /** The part of the head that a planned restart may change. */
     static MountHead configuration(MountConfig config) {
-        return MountHead.newBuilder().putAllConfiguration(ConfigFile.values(config)).build();
+        return MountHead.newBuilder()
+                .setFormat(FORMAT)
+                .putAllConfiguration(ConfigFile.values(config))
+                .build();
     }
 
     static KernelConnection connection(MountHead head) {
@@ -80,7 +82,7 @@ final class MountHeads {
 
     static void requireKnownFormat(MountHead head) {
         FsException.require(
-                head.getFormat() == FORMAT,
+                head.getFormat() >= 1 && head.getFormat() <= FORMAT,
                 Errno.EINVAL,
                 "the mount was made by a release with another format; unmount it and mount it again");
     }

@@ -11,6 +11,7 @@ import java.nio.file.StandardOpenOption;
 import java.security.SecureRandom;
 import java.util.Arrays;
 import java.util.HexFormat;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.base.AtomicFile;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -33,18 +34,28 @@ final class MountIdentity implements AutoCloseable {
     private MountRecord record = MountRecord.NONE;
 
     /** The lock file. Commands find the state directory of a process by this open file. */
-    private final FileChannel channel;
+    private @Nullable FileChannel channel;
 
     private boolean isLocked;
 
     private MountIdentity(Path stateDir) throws IOException {
         Files.createDirectories(stateDir);
         this.file = stateDir.resolve("mount.id");
-        this.channel =
-                FileChannel.open(
-                        stateDir.resolve("mount.lock"),
-                        StandardOpenOption.CREATE,
-                        StandardOpenOption.WRITE);
+    }
+
+    /**
+     * Opens the lock file only when it is needed, because closing it releases all locks of the
+     * process.
+     */
+    private synchronized FileChannel channel() throws IOException {
+        if (channel == null) {
+            channel =
+                    FileChannel.open(
+                            file.resolveSibling("mount.lock"),
+                            StandardOpenOption.CREATE,
+                            StandardOpenOption.WRITE);
+        }
+        return channel;
     }
 
     /**
@@ -53,9 +64,12 @@ final class MountIdentity implements AutoCloseable {
      */
     static MountIdentity forTrial(Path stateDir, MountRecord record) {
         try {
-            Fact.Identity real = record.peek().of(Fact.Identity.class).findFirst().orElseThrow();
             var identity = new MountIdentity(stateDir);
-            identity.inherit(new Fact.Identity(~real.high(), ~real.low()));
+            record.peek()
+                    .of(Fact.Identity.class)
+                    .findFirst()
+                    .ifPresent(
+                            real -> identity.inherit(new Fact.Identity(~real.high(), ~real.low())));
             return identity;
         } catch (IOException e) {
             throw unusable(stateDir, e);
@@ -96,7 +110,7 @@ final class MountIdentity implements AutoCloseable {
 
     private synchronized boolean tryLock() throws IOException {
         try {
-            isLocked = channel.tryLock() != null;
+            isLocked = channel().tryLock() != null;
         } catch (OverlappingFileLockException _) {
             isLocked = false;
         }
@@ -131,6 +145,16 @@ final class MountIdentity implements AutoCloseable {
                 "rw-------");
     }
 
+    /**
+     * Makes the next mount take another identity, so that it does not have this one's session
+     * evicted.
+     */
+    synchronized void leaveSession() throws IOException {
+        if (Arrays.equals(read(), id)) {
+            Files.delete(file);
+        }
+    }
+
     synchronized byte[] id() {
         return id.clone();
     }
@@ -160,7 +184,6 @@ final class MountIdentity implements AutoCloseable {
         if (Arrays.equals(read(), id)) {
             return tryLock();
         }
-        channel.close();
         return true;
     }
 
@@ -184,7 +207,9 @@ final class MountIdentity implements AutoCloseable {
     @Override
     public synchronized void close() {
         try {
-            channel.close();
+            if (channel != null) {
+                channel.close();
+            }
         } catch (IOException e) {
             throw new FsException(Errno.EIO, "the mount's lock could not be given back: " + e);
         }

@@ -3,7 +3,6 @@ package org.keelfs.client.mount;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -12,10 +11,8 @@ import org.keelfs.base.FsException;
 import org.keelfs.base.Poll;
 import org.keelfs.base.Release;
 import org.keelfs.client.activity.RestartState;
-import org.keelfs.client.api.RequestGate;
 import org.keelfs.client.restart.Fact.ServingProcess;
 import org.keelfs.fuse.FuseMount;
-import org.keelfs.fuse.kernel.KernelMount;
 import org.keelfs.wire.proto.RestartProto.ReleasedSession;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -47,8 +44,15 @@ final class Restarts {
     private String failure = "";
     private long pausedMs;
 
-    Restarts(ClientStack stack, FuseMount adapter, @Nullable Supervisor supervisor) {
+    private final SpoolRestorer spools;
+
+    Restarts(
+            ClientStack stack,
+            SpoolRestorer spools,
+            FuseMount adapter,
+            @Nullable Supervisor supervisor) {
         this.stack = stack;
+        this.spools = spools;
         this.adapter = adapter;
         this.supervisor = supervisor;
     }
@@ -86,18 +90,21 @@ final class Restarts {
     synchronized RestartState request(long adopter) {
         if (step.isEmpty()) {
             failure = obstacle();
-            if (failure.isEmpty() && supervisor != null && adapter instanceof KernelMount kernel) {
+            if (failure.isEmpty() && supervisor != null) {
                 step = "starting the new process";
                 Thread.ofPlatform()
                         .daemon()
                         .name("keelfs-restart")
-                        .start(() -> restart(supervisor, kernel.gate(), adopter));
+                        .start(() -> restart(supervisor, adopter));
             }
         }
         return state();
     }
 
     private String obstacle() {
+        if (spools.isContinuingSession()) {
+            return "it is storing the spool of an earlier mount";
+        }
         return obstacle.isEmpty() && supervisor != null && !supervisor.isAlive()
                 ? "its supervisor process was killed; unmount it and mount it again"
                 : obstacle;
@@ -116,17 +123,13 @@ final class Restarts {
                 obstacle());
     }
 
-    private void restart(Supervisor parent, RequestGate gate, long adopter) {
+    private void restart(Supervisor parent, long adopter) {
         LOG.info("Restarting the mount in a new process");
-        var standby = new CompletableFuture<ProcessHandle>();
+
         String why = "this process has not exited";
         try {
-            stack.release(gate)
-                    .run(
-                            () ->
-                                    standby.complete(
-                                            adopter == 0 ? awaitStandby(parent) : running(adopter)),
-                            released -> commit(parent, standby.join(), released));
+            ProcessHandle standby = adopter == 0 ? awaitStandby(parent) : running(adopter);
+            commit(parent, standby, stack.release().describe());
         } catch (FsException e) {
             why = String.valueOf(e.getMessage());
         } catch (RuntimeException e) {
@@ -158,7 +161,7 @@ final class Restarts {
             requireNoObstacle();
             if (readyProcess(parent, token) instanceof ProcessHandle standby) {
                 synchronized (this) {
-                    step = "saving changes";
+                    step = "handing over";
                 }
                 return standby;
             }

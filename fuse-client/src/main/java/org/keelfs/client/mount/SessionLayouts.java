@@ -8,6 +8,8 @@ import org.keelfs.client.lease.Leases;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.client.quorum.LayoutSource;
+import org.keelfs.client.restart.Fact;
+import org.keelfs.client.restart.MountRecord.Cell;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.ChunkPosition;
@@ -32,11 +34,18 @@ final class SessionLayouts implements LayoutSource {
     private final MetadataSession session;
     private final Leases leases;
     private final NamespaceWriter names;
+    private final Cell counterBound;
 
     SessionLayouts(MetadataSession session, Leases leases, NamespaceWriter names) {
         this.session = session;
         this.names = names;
         this.leases = leases;
+        this.counterBound = session.record().cell();
+    }
+
+    @Override
+    public void reserveCounters(long bound) {
+        counterBound.set(new Fact.CounterBound(bound));
     }
 
     @Override

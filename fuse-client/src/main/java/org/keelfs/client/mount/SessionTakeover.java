@@ -4,29 +4,44 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Map;
-import java.util.function.Consumer;
+import java.util.Objects;
+import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Poll;
+import org.keelfs.client.lease.WireModes;
 import org.keelfs.client.restart.Fact;
 import org.keelfs.client.restart.Fact.ServingProcess;
 import org.keelfs.client.restart.MountRecord;
 import org.keelfs.client.restart.MountRecord.Facts;
-import org.keelfs.client.vfs.CrashRecovery;
+import org.keelfs.client.restart.SharedPages;
 import org.keelfs.client.vfs.Inheritance;
 import org.keelfs.model.InodeId;
 import org.keelfs.wire.proto.MetadataProto.RestartsValue;
+import org.keelfs.wire.proto.RestartProto.InodeInUse;
 import org.keelfs.wire.proto.RestartProto.ReleasedSession;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
- * Makes this process the one that serves a mount (docs/design/restart.md). Exactly one of {@link
- * #asFirst}, {@link #afterRestart} and {@link #afterCrash} is called, before any request is served.
- * The other methods are thread-safe.
+ * Makes this process the one that serves a mount (docs/design/restart.md). Either {@link #asFirst}
+ * or {@link #takeOver} is called, before any request is served. The other methods are thread-safe.
  */
 public final class SessionTakeover {
-    private static final ServingProcess NONE = new ServingProcess(0, 0, 0, 0, 0, 0);
+    private static final ServingProcess NONE = new ServingProcess(0, 0, 0, 0, 0);
+    private static final Logger LOG = LoggerFactory.getLogger(SessionTakeover.class);
+    private static final Duration RETRY = Duration.ofSeconds(1);
+
+    /**
+     * A process that has served its requests for this long has not crashed on what it has
+     * inherited.
+     */
+    private static final Duration SETTLED = Duration.ofSeconds(1);
+
+    /** The kernel has resent all requests long before this time. */
+    private static final Duration RESENT = Duration.ofMinutes(1);
 
     /** How long {@code keelfs status} has a line for a restart, and for a crash. */
     private static final Duration RESTART_SHOWN = Duration.ofHours(1);
@@ -35,13 +50,15 @@ public final class SessionTakeover {
 
     private final SessionParts parts;
     private final MountRecord record;
-    private final Inheritance inheritance;
+    private volatile boolean isRestoring;
+    private volatile boolean hasSession;
     private volatile ServingProcess self = NONE;
 
-    SessionTakeover(SessionParts parts) {
+    SessionTakeover(SessionParts parts, boolean isSuccessor) {
         this.parts = parts;
         this.record = parts.record();
-        this.inheritance = parts.vfs().inheritance();
+        this.isRestoring = isSuccessor;
+        this.hasSession = !isSuccessor;
     }
 
     /** The latest process that these facts name. */
@@ -51,11 +68,27 @@ public final class SessionTakeover {
                 .orElse(NONE);
     }
 
+    /**
+     * The inodes whose changes are lost if no process continues from this record, which is taken
+     * for that.
+     */
+    static List<InodeId> unsaved(MountRecord record) throws IOException {
+        Facts facts = record.take();
+        return Stream.of(
+                        record.pages().dirty().stream().map(SharedPages.DirtyPage::inode),
+                        facts.of(Fact.PendingFile.class).map(Fact.PendingFile::inode),
+                        facts.of(Fact.Queued.class)
+                                .flatMap(queued -> queued.command().getTouchedList().stream())
+                                .map(InodeId::new))
+                .flatMap(inodes -> inodes)
+                .distinct()
+                .toList();
+    }
+
     /** Begins the record of a new mount. */
-    public void asFirst(long pid) throws IOException {
+    public void asFirst(long pid) {
         if (record.isKept()) {
-            Facts _ = record.take();
-            become(new ServingProcess(pid, 0, 0, 0, 0, 0));
+            become(new ServingProcess(pid, 0, 0, 0, 0));
             parts.identity().keepIn(record);
         }
     }
@@ -65,124 +98,143 @@ public final class SessionTakeover {
         self = next;
     }
 
-    private Facts takeRecord() throws IOException {
+    /**
+     * Whether the inherited state is not complete yet, so that nothing may act on it in the
+     * background.
+     */
+    boolean isRestoring() {
+        return isRestoring;
+    }
+
+    /** Whether this process has the session of the mount, rather than a trial session. */
+    boolean hasSession() {
+        return hasSession;
+    }
+
+    /**
+     * Takes the record of the previous process, which must have ended.
+     *
+     * @param released its handover, or null if it has crashed
+     * @throws FsException if no process can continue from this record
+     */
+    public Facts takeRecord(@Nullable ReleasedSession released) throws IOException {
         Facts facts = record.take();
-        FsException.require(facts.isComplete(), Errno.ENOSPC, "the mount's record is incomplete");
+        if (facts.of(Fact.Session.class).findAny().isPresent()) {
+            return facts;
+        }
+        FsException.require(
+                released != null && released.hasSession(),
+                Errno.EINVAL,
+                "its process of release 0.3.0 has crashed");
+        return new Facts(
+                Stream.concat(facts.all().stream(), factsOf(Objects.requireNonNull(released)))
+                        .toList());
+    }
+
+    /** What 0.3.0 has in its handover instead of its record. */
+    private static Stream<Fact> factsOf(ReleasedSession released) {
+        return Stream.<Stream<Fact>>of(
+                        Stream.of(
+                                new Fact.Session(released.getSession()),
+                                new Fact.NextCommand(
+                                        released.getSession().getSession(),
+                                        released.getNextCommand()),
+                                new Fact.CounterBound(released.getLastCounter())),
+                        released.getInodesList().stream()
+                                .filter(InodeInUse::hasLease)
+                                .map(InodeInUse::getLease)
+                                .map(
+                                        lease ->
+                                                new Fact.Lease(
+                                                        new InodeId(lease.getInode()),
+                                                        WireModes.fromWire(lease.getMode()),
+                                                        lease.getGeneration())),
+                        released.getLocksList().stream()
+                                .map(locks -> new Fact.LockedFile(new InodeId(locks.getInode()))),
+                        released.getRemovedList().stream().map(Fact.Removed::new))
+                .flatMap(each -> each);
+    }
+
+    /**
+     * Continues the session of the previous process, and waits for the metadata server.
+     * Applications notice nothing.
+     *
+     * @param facts the result of {@link #takeRecord}
+     * @param discard deletes the handover, once the record no longer needs it
+     */
+    public void takeOver(
+            long pid, Facts facts, @Nullable ReleasedSession released, Runnable discard) {
+        ServingProcess old = latest(facts);
+        long nowMs = System.currentTimeMillis();
+        become(
+                released == null
+                        ? new ServingProcess(pid, old.restarts(), old.crashes() + 1, nowMs, nowMs)
+                        : new ServingProcess(
+                                pid, old.restarts() + 1, old.crashes(), nowMs, old.crashedMs()));
         parts.identity().inherit(facts.of(Fact.Identity.class).findFirst().orElseThrow());
         parts.identity().keepIn(record);
         facts.of(Fact.Exported.class).forEach(record::add);
-        return facts;
-    }
-
-    /**
-     * Continues the session that the previous process has released. Applications notice nothing.
-     *
-     * @param discard deletes the released session. It runs before this process uses the session,
-     *     after which no other process may take it.
-     */
-    public void afterRestart(long pid, ReleasedSession released, Runnable discard)
-            throws IOException {
-        Facts facts = takeRecord();
-        ServingProcess old = latest(facts);
-        become(
-                new ServingProcess(
-                        pid,
-                        old.restarts() + 1,
-                        old.crashes(),
-                        System.currentTimeMillis(),
-                        old.crashedMs(),
-                        old.lostFiles()));
+        long _ =
+                parts.io()
+                        .counterAbove(
+                                facts.of(Fact.CounterBound.class)
+                                        .mapToLong(Fact.CounterBound::counter)
+                                        .max()
+                                        .orElse(0));
         long trial = parts.session().id();
-        long _ = parts.io().counterAbove(released.getLastCounter());
+        Inheritance inheritance = parts.vfs().inheritance();
         parts.session()
                 .continueSession(
-                        released,
+                        facts,
                         parts.identity().id(),
                         () -> {
-                            inheritance.afterRestart(facts, self, released);
+                            parts.data().inherit();
+                            inheritance.restore(facts, self, parts.receipts());
+                            if (released != null) {
+                                inheritance.restore(released);
+                            }
+                            inheritance.restoreNames(facts);
                             record.forgetInherited();
+                            hasSession = true;
                             discard.run();
+                            inheritance.completeLosses();
                         });
-        closeTrial(trial);
+        parts.session().execute(() -> parts.session().closeFormer(trial));
+        settle(inheritance);
+        inheritance.begin(facts, parts.receipts());
+        isRestoring = false;
+    }
+
+    private void settle(Inheritance inheritance) {
+        while (true) {
+            try {
+                inheritance.settle();
+                return;
+            } catch (FsException e) {
+                if (e.errno() == Errno.EINTR || parts.session().isClosed()) {
+                    throw e;
+                }
+                LOG.warn("Waiting for the metadata server: {}", e.getMessage());
+                Poll.pause(RETRY);
+            }
+        }
     }
 
     /**
-     * Replaces the session of a process that has crashed. Waits until the directory entries and
-     * attributes that the kernel got from that process have expired, and waits for the servers.
+     * Called when this process begins to serve requests. Never waits.
      *
-     * @param sinceDeath how long ago that process ended, at least
-     * @param onLost receives the inodes that have lost changes or locks, each with its directory or
-     *     with 0. It is called again later for each file that has lost a mapped page, and must not
-     *     wait.
+     * @param onSettled runs when it has done so for a while
      */
-    public void afterCrash(long pid, Duration sinceDeath, Consumer<Map<InodeId, Long>> onLost)
-            throws IOException {
-        long diedMs = System.currentTimeMillis() - sinceDeath.toMillis();
-        long diedNs = System.nanoTime() - sinceDeath.toNanos();
-        Facts facts = takeRecord();
-        ServingProcess old = latest(facts);
-        // The status shows this crash only when its losses are known.
-        int lostBefore = ifRecent(old.crashedMs(), CRASH_SHOWN) == 0 ? 0 : old.lostFiles();
-        become(
-                new ServingProcess(
-                        pid,
-                        old.restarts(),
-                        old.crashes() + 1,
-                        old.sinceMs(),
-                        old.crashedMs(),
-                        lostBefore));
-        CrashRecovery recovery = inheritance.afterCrash(facts, self);
-
-        parts.session().renewCrashed(parts.identity().id());
-        inheritance.pinOpenFiles();
-        Poll.pause(parts.session().kernelTerm().minusNanos(System.nanoTime() - diedNs));
-        long trial = parts.session().id();
-        parts.session().replaceSession(parts.identity().id(), recovery.estate(), recovery::inherit);
-        inheritance.pinOpenFiles();
-        closeTrial(trial);
-
-        // Until now, another crash would have repeated this takeover with the same facts.
-        Map<InodeId, Long> damaged = recovery.damaged();
-        if (!damaged.isEmpty()) {
-            countLost(damaged.size(), diedMs);
-        }
-        record.forgetInherited();
-        onLost.accept(damaged);
-        var _ =
-                recovery.dropPages(
-                                inode -> {
-                                    if (!damaged.containsKey(inode)) {
-                                        countLost(1, diedMs);
-                                        onLost.accept(Map.of(inode, 0L));
-                                    }
-                                })
-                        .thenRun(() -> countLost(0, diedMs));
-    }
-
-    private synchronized void countLost(int files, long diedMs) {
-        ServingProcess now = self;
-        become(
-                new ServingProcess(
-                        now.pid(),
-                        now.restarts(),
-                        now.crashes(),
-                        diedMs,
-                        diedMs,
-                        now.lostFiles() + files));
-    }
-
-    /** The inodes whose changes are lost if no process takes over from the one with these facts. */
-    static List<InodeId> unsaved(Facts facts) {
-        return Stream.of(
-                        facts.of(Fact.UnsavedWrite.class).map(Fact.UnsavedWrite::inode),
-                        facts.of(Fact.QueuedChange.class).map(Fact.QueuedChange::inode))
-                .flatMap(inodes -> inodes)
-                .distinct()
-                .toList();
-    }
-
-    private void closeTrial(long sessionId) {
-        parts.session().execute(() -> parts.session().closeFormer(sessionId));
+    public void onServing(Runnable onSettled) {
+        parts.session()
+                .execute(
+                        () -> {
+                            LockSupport.parkNanos(SETTLED.toNanos());
+                            record.onSettled();
+                            onSettled.run();
+                            LockSupport.parkNanos(RESENT.toNanos());
+                            parts.receipts().forgetInherited();
+                        });
     }
 
     /** This process and its history. All values are 0 for a mount that keeps no record. */
@@ -198,7 +250,6 @@ public final class SessionTakeover {
                 .setCrashes(now.crashes())
                 .setLastMs(ifRecent(now.sinceMs(), RESTART_SHOWN))
                 .setCrashedMs(ifRecent(now.crashedMs(), CRASH_SHOWN))
-                .setLostFiles(now.lostFiles())
                 .build();
     }
 

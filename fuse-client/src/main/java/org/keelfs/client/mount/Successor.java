@@ -16,10 +16,10 @@ import org.keelfs.base.Printable;
 import org.keelfs.base.Release;
 import org.keelfs.client.activity.MountInspector;
 import org.keelfs.client.activity.RestartState;
-import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.meta.ServerReplies;
 import org.keelfs.client.restart.Fact;
 import org.keelfs.client.restart.MountRecord;
+import org.keelfs.client.restart.MountRecord.Facts;
 import org.keelfs.fuse.kernel.KernelMount;
 import org.keelfs.fuse.kernel.MountException;
 import org.keelfs.fuse.kernel.MountQuestions;
@@ -50,6 +50,9 @@ public final class Successor {
     /** The exit code with which a shell reports SIGINT. */
     private static final int INTERRUPTED = 130;
 
+    /** A state that has crashed this many successors is given up. */
+    private static final int TAKEOVERS_MAX = 3;
+
     private final MountConfig config;
     private final Supervisor supervisor;
     private final MountHead head;
@@ -65,8 +68,7 @@ public final class Successor {
         PREPARING,
         /** An adopter has asked for the mount, and may get it at any moment. */
         ASKING,
-        AFTER_CRASH,
-        AFTER_RESTART,
+        TAKING_OVER,
         CANCELLED
     }
 
@@ -129,8 +131,8 @@ public final class Successor {
             boolean _ = phase.compareAndSet(Phase.ASKING, Phase.PREPARING);
             throw e;
         }
-        Phase next = released == null ? Phase.AFTER_CRASH : Phase.AFTER_RESTART;
-        if (phase.updateAndGet(now -> now == Phase.CANCELLED ? now : next) != next) {
+        if (phase.updateAndGet(now -> now == Phase.CANCELLED ? now : Phase.TAKING_OVER)
+                == Phase.CANCELLED) {
             throw new FsException(Errno.EINTR, "the restart was cancelled");
         }
         if (purpose == Supervisor.Purpose.ADOPTER) {
@@ -138,18 +140,16 @@ public final class Successor {
             supervisor.onMounted(Path.of(head.getMountPoint()), abortFile, true);
         }
         supervisor.onRunning();
+        supervisor.reportProgress(adapter::readsRequests);
+        boolean isHopeless = record.countTakeover() > TAKEOVERS_MAX;
         if (purpose != Supervisor.Purpose.SUCCESSOR) {
             supervisor.addToHead(MountHeads.configuration(config));
         }
-        adapter.takeBackRequests(released == null);
+        adapter.takeBackRequests();
         Thread.ofPlatform().daemon().name("keelfs-takeover").start(this::exitIfUnneeded);
         try {
             Mount mount = opened instanceof Mount ready ? ready : openPatiently();
-            if (released == null) {
-                afterCrash(mount, diedNs);
-            } else {
-                afterRestart(mount, released);
-            }
+            continueSession(mount, takeRecord(mount, released, isHopeless), released, diedNs);
             serving.complete(mount);
             return mount;
         } catch (IOException | RuntimeException e) {
@@ -166,8 +166,7 @@ public final class Successor {
         }
         if (adopts || purpose == Supervisor.Purpose.STANDBY) {
             MountHeads.requireSameSettings(head, config);
-            opened = openStandby(); // Also proves that this release understands the record.
-            var _ = record.peek();
+            opened = openStandby();
             // Loads the code that the takeover needs first, while applications still run.
             FsException.require(adapter.isConnected(), Errno.ENOTCONN, "the mount has ended");
         }
@@ -260,32 +259,56 @@ public final class Successor {
         }
     }
 
-    private void afterRestart(Mount mount, ReleasedSession released) throws IOException {
-        long pid = ProcessHandle.current().pid();
-        mount.stack().takeover().afterRestart(pid, released, supervisor::discardHandover);
-        Duration paused = start(mount, released.getPausedNs());
-        LOG.info(
-                "Process {} (version {}) has taken over the mount at {}; applications waited {} ms",
-                pid,
-                Release.VERSION,
-                head.getMountPoint(),
-                paused.toMillis());
+    /**
+     * Ends the mount if the record cannot be used, because no application may continue on a loss.
+     */
+    private Facts takeRecord(Mount mount, @Nullable ReleasedSession released, boolean isHopeless)
+            throws IOException {
+        supervisor.shareMemory();
+        try {
+            FsException.require(
+                    !isHopeless, Errno.EIO, TAKEOVERS_MAX + " new processes in a row have crashed");
+            return mount.stack().takeover().takeRecord(released);
+        } catch (FsException e) {
+            LOG.error(
+                    "The mount at {} cannot be taken over: {}",
+                    head.getMountPoint(),
+                    e.getMessage());
+            List<InodeId> kept =
+                    new SpoolWriter(mount.stack().parts(), config.stateDir()).keepPages();
+            kept.forEach(
+                    file ->
+                            LOG.error(
+                                    "The next mount keeps the unsynced bytes of {} in lost+found",
+                                    file));
+            mount.stack().abandon();
+            supervisor.onFailed();
+            Runtime.getRuntime().halt(Mount.UNSAVED);
+            throw e;
+        }
     }
 
-    private void afterCrash(Mount mount, long diedNs) throws IOException {
+    private void continueSession(
+            Mount mount, Facts facts, @Nullable ReleasedSession released, long diedNs)
+            throws IOException {
         long pid = ProcessHandle.current().pid();
-        FileSystem files = mount.stack().fileSystem();
-        mount.stack()
-                .takeover()
-                .afterCrash(
-                        pid,
-                        Duration.ofNanos(System.nanoTime() - diedNs),
-                        damaged -> mount.reportInBackground(new CrashReport(files, damaged)));
-        Duration _ = start(mount, diedNs);
-        LOG.warn(
-                "Process {} has taken over the mount at {} after a crash",
-                pid,
-                head.getMountPoint());
+        mount.startLostAndFound();
+        mount.stack().takeover().takeOver(pid, facts, released, supervisor::discardHandover);
+        Duration paused = start(mount, released == null ? diedNs : released.getPausedNs());
+        mount.stack().takeover().onServing(supervisor::onSettled);
+        if (released == null) {
+            LOG.warn(
+                    "Process {} has taken over the mount at {} after a crash",
+                    pid,
+                    head.getMountPoint());
+        } else {
+            LOG.info(
+                    "Process {} (version {}) has taken over the mount at {}; applications waited {} ms",
+                    pid,
+                    Release.VERSION,
+                    head.getMountPoint(),
+                    paused.toMillis());
+        }
     }
 
     private Duration start(Mount mount, long pausedNs) throws IOException {
@@ -313,16 +336,23 @@ public final class Successor {
                 .join();
     }
 
-    /** Ends the mount without a takeover, and reports what its previous process has not saved. */
+    /**
+     * Ends the mount before its takeover is complete, and keeps or reports what the servers lack.
+     */
     private void giveUp() {
         int code = Mount.UNSAVED;
         try {
-            List<String> unsaved =
-                    SessionTakeover.unsaved(record.peek()).stream().map(InodeId::toString).toList();
-            code = unsaved.isEmpty() ? Mount.CLEAN : Mount.report(unsaved, config.stateDir());
+            if (opened instanceof Mount mount && mount.stack().takeover().hasSession()) {
+                code = mount.stack().unsaved().isEmpty() ? Mount.CLEAN : mount.keepUnsaved();
+            } else {
+                // Without a session, this process has no key for the spool.
+                List<String> unsaved =
+                        SessionTakeover.unsaved(record).stream().map(InodeId::toString).toList();
+                code = unsaved.isEmpty() ? Mount.CLEAN : Mount.report(unsaved, config.stateDir());
+            }
             supervisor.onEnding();
             adapter.detachInherited();
-        } catch (IOException | MountException e) {
+        } catch (IOException | MountException | FsException e) {
             LOG.error("The mount cannot end cleanly: {}", e.getMessage());
         }
         Runtime.getRuntime().halt(code);

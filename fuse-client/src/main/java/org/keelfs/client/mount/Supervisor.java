@@ -5,22 +5,22 @@ import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
-import java.io.RandomAccessFile;
 import java.io.UncheckedIOException;
-import java.nio.ByteOrder;
-import java.nio.LongBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.Poll;
 import org.keelfs.client.activity.Processes;
+import org.keelfs.client.api.FileServer;
 import org.keelfs.client.restart.MountRecord;
 import org.keelfs.fuse.kernel.KernelMount;
 import org.keelfs.process.DaemonProcess;
@@ -43,7 +43,20 @@ public final class Supervisor {
      */
     private static final String VARIABLE = "KEELFS_SUPERVISOR";
 
+    // The positions of the numbers in the variable.
+    private static final int PID = 0;
+    private static final int MESSAGES = 1;
+    private static final int HEAD = 2;
+    private static final int RECORD = 3;
+    private static final int HANDOVER = 4;
+    private static final int OUTPUT = 5;
+    private static final int ERRORS = 6;
     private static final int FIRST_DEVICE = 7;
+
+    /** The supervisor kills a process that has not reported for 120 s. */
+    private static final Duration ALIVE_PERIOD = Duration.ofSeconds(2);
+
+    private static final Duration POLL = Duration.ofMillis(5);
 
     /** Why the supervisor has started this process. */
     public enum Purpose {
@@ -64,7 +77,8 @@ public final class Supervisor {
     private final long pid;
     private final Path messages;
     private final Path head;
-    private final Path record;
+    private final MemoryFile memory;
+    private final MountRecord record;
     private final Path handover;
     private final Path output;
     private final int log;
@@ -74,13 +88,14 @@ public final class Supervisor {
     private Supervisor(Purpose purpose, List<Integer> numbers) {
         this.purpose = purpose;
         this.numbers = numbers;
-        this.pid = numbers.get(0);
-        this.messages = file(numbers.get(1));
-        this.head = file(numbers.get(2));
-        this.record = file(numbers.get(3));
-        this.handover = file(numbers.get(4));
-        this.output = file(numbers.get(5));
-        this.log = numbers.get(6);
+        this.pid = numbers.get(PID);
+        this.messages = file(numbers.get(MESSAGES));
+        this.head = file(numbers.get(HEAD));
+        this.memory = new MemoryFile(file(numbers.get(RECORD)));
+        this.record = new MountRecord(memory);
+        this.handover = file(numbers.get(HANDOVER));
+        this.output = file(numbers.get(OUTPUT));
+        this.log = numbers.get(ERRORS);
         this.devices = numbers.subList(FIRST_DEVICE, numbers.size());
     }
 
@@ -122,7 +137,13 @@ public final class Supervisor {
         Supervisor other = of(serving);
         KernelMount.join(devices, other.pid, other.devices.getFirst());
         List<Integer> files = other.numbers;
-        tell("adopt %d %d %d %d".formatted(other.pid, files.get(2), files.get(3), files.get(4)));
+        tell(
+                "adopt %d %d %d %d"
+                        .formatted(
+                                other.pid,
+                                files.get(HEAD),
+                                files.get(RECORD),
+                                files.get(HANDOVER)));
         tell("released");
         Runtime.getRuntime().halt(0);
     }
@@ -205,6 +226,7 @@ public final class Supervisor {
     void onMounted(Path mountPoint, Path abortFile, boolean isRestartable) {
         tell("mounted " + mountPoint);
         tell("abort " + abortFile);
+        tell("kill-first " + FileServer.NFS_PID_FILE);
         if (isRestartable) {
             onRestartable();
         }
@@ -213,6 +235,39 @@ public final class Supervisor {
     /** Reports that this successor has begun its takeover. Otherwise the supervisor kills it. */
     void onRunning() {
         tell("running " + ProcessHandle.current().pid());
+    }
+
+    /**
+     * Tells the supervisor from now on that this process does not hang.
+     *
+     * @param makesProgress is asked before each report
+     */
+    void reportProgress(BooleanSupplier makesProgress) {
+        Thread.ofPlatform()
+                .daemon()
+                .name("keelfs-alive")
+                .start(
+                        () -> {
+                            while (isAlive()) {
+                                if (makesProgress.getAsBoolean()) {
+                                    tell("alive");
+                                }
+                                Poll.pause(ALIVE_PERIOD);
+                            }
+                        });
+    }
+
+    /**
+     * Reports that this process has served the mount for a while, so that earlier crashes no longer
+     * count.
+     */
+    void onSettled() {
+        tell("settled");
+    }
+
+    /** Reports that no process can take the mount over. */
+    void onFailed() {
+        tell("failed");
     }
 
     /** Reports that this process is ending the mount, so that it needs no successor. */
@@ -280,34 +335,36 @@ public final class Supervisor {
 
     /** The record that all processes of this mount share. */
     MountRecord record() {
-        return new MountRecord(this::mapRecord);
+        return record;
     }
 
-    private LongBuffer mapRecord(int wordsMin) throws IOException {
-        // An interrupt of an application's request must not close the channel.
-        boolean wasInterrupted = Thread.interrupted();
-        try (var file = new RandomAccessFile(record.toFile(), "rw")) {
-            // Write the zeros, because a page fault on a full tmpfs would raise SIGBUS.
-            long size = file.length();
-            if (size < (long) wordsMin * Long.BYTES) {
-                file.seek(size);
-                file.write(new byte[Math.toIntExact((long) wordsMin * Long.BYTES - size)]);
-            }
-            return file.getChannel()
-                    .map(FileChannel.MapMode.READ_WRITE, 0, file.length())
-                    .order(ByteOrder.nativeOrder())
-                    .asLongBuffer();
-        } finally {
-            if (wasInterrupted) {
-                Thread.currentThread().interrupt();
-            }
+    /**
+     * Moves the record from the file that the supervisor has made into memory, which bash cannot
+     * create. No other process may be serving the mount.
+     */
+    void shareMemory() throws IOException {
+        if (memory.isInMemory()) {
+            return;
+        }
+        long[] facts = record.copy();
+        int descriptor = DaemonProcess.createMemoryFile("keelfs");
+        memory.moveTo(file(descriptor));
+        record.load(facts);
+        long self = ProcessHandle.current().pid();
+        tell(
+                "adopt %d %d %d %d\0running %d"
+                        .formatted(
+                                self, numbers.get(HEAD), descriptor, numbers.get(HANDOVER), self));
+        Path held = Path.of("/proc/%d/fd/%d".formatted(pid, numbers.get(RECORD)));
+        while (isAlive() && !Files.isSameFile(held, file(descriptor))) {
+            Poll.pause(POLL);
         }
     }
 
     /**
-     * Leaves the session to the next process, and ends this one.
+     * Leaves the mount to the next process, and ends this one.
      *
-     * @throws IOException if the session cannot be written; no other process will then take it
+     * @throws IOException if the handover cannot be written; this process then continues
      */
     void handOverAndExit(ReleasedSession released, ProcessHandle next) throws IOException {
         long nextSupervisor = parentOf(next.pid());
@@ -335,7 +392,7 @@ public final class Supervisor {
         Runtime.getRuntime().halt(0);
     }
 
-    /** The session that the previous process has left, unless it has crashed. */
+    /** The handover that the previous process has left, unless it has crashed. */
     Optional<ReleasedSession> readHandover() throws IOException {
         try (InputStream in = new ByteArrayInputStream(Files.readAllBytes(handover))) {
             return Optional.ofNullable(ReleasedSession.parseDelimitedFrom(in));

@@ -4,10 +4,12 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.lease.LeaseReturns;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.client.meta.BatchSource;
+import org.keelfs.client.meta.CommandNumbers;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.namespace.NamespaceWriter.Next;
 import org.keelfs.lease.LeaseMode;
@@ -89,14 +91,28 @@ public final class CommandSender implements Runnable {
                     public boolean isQueued() {
                         return true;
                     }
+
+                    @Override
+                    public long number(CommandNumbers numbers) {
+                        return writer.number(next, numbers);
+                    }
+
+                    @Override
+                    public void onEnded(@Nullable List<CommandResult> results) {
+                        // Without results the session has terminated, and its queue is gone with
+                        // it.
+                        if (results != null) {
+                            onAnswered(next, results);
+                        }
+                    }
                 };
-        List<CommandResult> results =
+        var _ =
                 session.submitUntilReplied(
                         next.session(), commands, this::takeLeases, Long.MAX_VALUE);
-        if (results == null) {
-            // The session has terminated, and its queue is gone with it.
-            return;
-        }
+    }
+
+    private void onAnswered(Next next, List<CommandResult> results) {
+        List<Item<QueuedCommand>> items = next.batch().items();
         // After a suspension, versions and positions may differ from the expected ones.
         boolean replayed = writer.onReplayed(next, results);
         Set<InodeId> refused = new LinkedHashSet<>();

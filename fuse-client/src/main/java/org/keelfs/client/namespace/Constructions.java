@@ -9,6 +9,8 @@ import java.util.Set;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.client.restart.Fact;
+import org.keelfs.client.restart.MountRecord;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.namespace.CommandOutcome;
@@ -60,22 +62,27 @@ public final class Constructions {
     /** The last session that was lost. Its marks are void, and nothing may be queued for it. */
     private long lostSession;
 
+    private final MountRecord record;
+
     /**
      * @param session gives the mount's current session
      */
-    Constructions(LongSupplier session) {
+    Constructions(LongSupplier session, MountRecord record) {
+        this.record = record;
         this.session = session;
     }
 
     /** The server has marked a new directory for the current session. */
     public synchronized void begin(InodeId directory) {
         if (session.getAsLong() != lostSession) {
+            record.add(new Fact.Building(directory));
             sites.putIfAbsent(directory, new Site(directory, null));
         }
     }
 
     synchronized void onSessionLost() {
         lostSession = session.getAsLong();
+        sites.keySet().forEach(directory -> record.remove(new Fact.Building(directory)));
         sites.clear();
         siteOfFile.clear();
     }

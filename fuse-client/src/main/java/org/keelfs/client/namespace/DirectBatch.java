@@ -4,9 +4,15 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.client.api.Job;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.client.meta.BatchSource;
+import org.keelfs.client.meta.CommandNumbers;
+import org.keelfs.client.restart.Fact;
+import org.keelfs.client.restart.MountRecord;
+import org.keelfs.client.restart.MountRecord.Cell;
+import org.keelfs.client.restart.Receipt;
 import org.keelfs.model.InodeId;
 import org.keelfs.namespace.CloneCommand;
 import org.keelfs.namespace.IssuedCommand;
@@ -15,7 +21,9 @@ import org.keelfs.namespace.SetAttributesCommand;
 import org.keelfs.namespace.SetSharedCommand;
 import org.keelfs.namespace.WriteBackCommand;
 import org.keelfs.wire.CommandCodec;
+import org.keelfs.wire.proto.MetadataProto.Attr;
 import org.keelfs.wire.proto.MetadataProto.Command;
+import org.keelfs.wire.proto.MetadataProto.CommandResult;
 import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
 
 /**
@@ -29,6 +37,13 @@ final class DirectBatch implements BatchSource {
     private final List<List<BooleanSupplier>> breaks;
 
     private final AtomicInteger unsettled;
+    private final Receipt receipt;
+    private final MountRecord record;
+    private final Cell recorded;
+
+    /** The first sequence number that a previous process has given to the batch, or 0. */
+    private final long inheritedFirst;
+
     private volatile boolean givenUp;
 
     /**
@@ -36,7 +51,16 @@ final class DirectBatch implements BatchSource {
      *
      * @param unsettled counts the abandoned batches whose outcome is not known yet
      */
-    DirectBatch(Job job, List<IssuedCommand> issued, Leases leases, AtomicInteger unsettled) {
+    DirectBatch(
+            Job job,
+            List<IssuedCommand> issued,
+            Leases leases,
+            AtomicInteger unsettled,
+            MountRecord record) {
+        this.receipt = Receipt.current();
+        this.record = record;
+        this.recorded = record.cell();
+        this.inheritedFirst = 0;
         this.unsettled = unsettled;
         this.job = job;
         this.commands = issued.stream().map(CommandCodec::encode).toList();
@@ -44,6 +68,69 @@ final class DirectBatch implements BatchSource {
                 issued.stream()
                         .map(each -> leased(each.command()).map(leases::watchBreak).toList())
                         .toList();
+    }
+
+    /** Takes over a batch of the previous process, only to learn its outcome. */
+    DirectBatch(Fact.BatchSent sent, Receipt receipt, MountRecord record) {
+        this.receipt = receipt;
+        this.record = record;
+        this.recorded = record.cell();
+        this.inheritedFirst = sent.batch().getFirstSequence();
+        this.unsettled = new AtomicInteger();
+        this.job = Job.NONE;
+        this.commands = sent.batch().getCommandsList();
+        this.breaks = commands.stream().map(_ -> List.<BooleanSupplier>of()).toList();
+        this.givenUp = true;
+        recorded.set(sent);
+    }
+
+    @Override
+    public long number(CommandNumbers numbers) {
+        if (inheritedFirst != 0) {
+            return inheritedFirst;
+        }
+        long first = numbers.begin(count());
+        if (record.isKept()) {
+            var batch =
+                    SubmitRequest.newBuilder()
+                            .setSession(numbers.session())
+                            .setFirstSequence(first)
+                            .addAllCommands(commands);
+            recorded.set(new Fact.BatchSent(receipt.request(), batch.build()));
+        }
+        return first;
+    }
+
+    @Override
+    public void onEnded(@Nullable List<CommandResult> results) {
+        record.change(
+                () -> {
+                    recorded.clear();
+                    if (results != null) {
+                        onApplied(receipt, commands.getLast(), results.getLast());
+                    } else if (!isHousekeeping(commands.getLast())) {
+                        receipt.add(Fact.InDoubt::new);
+                    }
+                });
+    }
+
+    /**
+     * Notes in a request's receipt that it has taken effect, if this command and its result say so.
+     */
+    static void onApplied(Receipt receipt, Command command, CommandResult result) {
+        if (result.getErrno() == 0 && !isHousekeeping(command)) {
+            Attr made =
+                    command.hasCreate() || command.hasLink()
+                            ? result.getInode()
+                            : Attr.getDefaultInstance();
+            receipt.add(
+                    request ->
+                            new Fact.Applied(request, command.getSetAttributes().hasSize(), made));
+        }
+    }
+
+    private static boolean isHousekeeping(Command command) {
+        return command.hasPin() || command.hasWriteBack() || command.hasEndConstruction();
     }
 
     private static Stream<InodeId> leased(NamespaceCommand<?> command) {

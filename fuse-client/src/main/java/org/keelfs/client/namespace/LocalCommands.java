@@ -10,6 +10,9 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.client.api.Job;
 import org.keelfs.client.cache.MetadataCache;
+import org.keelfs.client.restart.Fact;
+import org.keelfs.client.restart.MountRecord;
+import org.keelfs.client.restart.MountRecord.Cell;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.Caller;
 import org.keelfs.model.InodeId;
@@ -21,12 +24,10 @@ import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.Origin;
 import org.keelfs.namespace.RenameCommand;
-import org.keelfs.namespace.SetAttributesCommand;
 import org.keelfs.namespace.UnlinkCommand;
 import org.keelfs.schema.InodePool;
 import org.keelfs.schema.SessionRow;
 import org.keelfs.schema.VolumeRow;
-import org.keelfs.wire.CommandCodec;
 
 /**
  * Runs commands on the rows that the mount has cached under its leases, and queues them for the
@@ -43,6 +44,9 @@ final class LocalCommands {
     /** For each job, the number of its last queued command that takes a name away. */
     private final Map<Job, Long> lastRemovals = new HashMap<>();
 
+    private final RecordedQueue recorded;
+    private final Cell unusedInodes;
+    private final MountRecord record;
     private SessionRow session;
 
     LocalCommands(
@@ -50,7 +54,12 @@ final class LocalCommands {
             KnownRows known,
             VolumeRow volume,
             SessionRow session,
-            CommandQueue<QueuedCommand> queue) {
+            CommandQueue<QueuedCommand> queue,
+            RecordedQueue recorded,
+            MountRecord record) {
+        this.recorded = recorded;
+        this.record = record;
+        this.unusedInodes = record.cell();
         this.cache = cache;
         this.known = known;
         this.volume = volume;
@@ -62,6 +71,11 @@ final class LocalCommands {
     void begin(SessionRow newSession) {
         session = newSession;
         pins.clear();
+        recordPool();
+    }
+
+    private void recordPool() {
+        unusedInodes.set(new Fact.UnusedInodes(session.id().value(), session.pool()));
     }
 
     SessionRow session() {
@@ -101,7 +115,7 @@ final class LocalCommands {
     @Nullable List<CommandOutcome> run(Job job, List<IssuedCommand> asked, long nowNs) {
         List<IssuedCommand> commands = asked.stream().map(this::numbered).toList();
         InodeId created = made(commands.getLast());
-        InodeId truncated = truncated(commands.getLast());
+
         boolean walksUp = commands.stream().anyMatch(c -> walksUp(c.command()));
         var view = new NamespaceView(cache, known, volume, session, pins, created, walksUp);
         List<CommandOutcome> outcomes = new ArrayList<>(commands.size());
@@ -118,21 +132,20 @@ final class LocalCommands {
         } catch (NotKnown unknown) {
             return null;
         }
-        view.commit();
+        // The record comes first, because other threads see the cache.
         session = view.session();
-        view.pinsChanged().forEach(this::learnPin);
+        if (created != null) {
+            recordPool();
+            if (commands.getLast().command() instanceof CreateCommand create && create.builds()) {
+                record.add(new Fact.Building(created));
+            }
+        }
         List<InodeId> touched = view.touched();
         for (int i = 0; i < commands.size(); i++) {
-            IssuedCommand issued = commands.get(i);
-            long _ =
-                    queue.add(
-                            new QueuedCommand(issued, job, nowNs, outcomes.get(i)),
-                            outcomes.get(i),
-                            touched,
-                            truncated,
-                            CommandCodec.encode(issued).getSerializedSize(),
-                            nowNs);
+            recorded.add(new QueuedCommand(commands.get(i), job, nowNs, outcomes.get(i)), touched);
         }
+        view.commit();
+        view.pinsChanged().forEach(this::learnPin);
         NamespaceCommand<?> last = commands.getLast().command();
         if (job.canBeStopped()
                 && (last instanceof UnlinkCommand || last instanceof RenameCommand)) {
@@ -144,15 +157,7 @@ final class LocalCommands {
 
     /** Queues a command that reads nothing that the mount caches, and always succeeds. */
     void queueUndecided(IssuedCommand issued, long nowNs) {
-        var queued = new QueuedCommand(issued, Job.NONE, nowNs, CommandOutcome.DONE);
-        long _ =
-                queue.add(
-                        queued,
-                        CommandOutcome.DONE,
-                        List.of(),
-                        null,
-                        CommandCodec.encode(issued).getSerializedSize(),
-                        nowNs);
+        recorded.add(new QueuedCommand(issued, Job.NONE, nowNs, CommandOutcome.DONE), List.of());
     }
 
     /** The number of the last removal or rename that this job or a related one has queued, or 0. */
@@ -167,12 +172,6 @@ final class LocalCommands {
 
     private void forgetAnsweredRemovals() {
         lastRemovals.values().removeIf(number -> number <= queue.answered());
-    }
-
-    private static @Nullable InodeId truncated(IssuedCommand issued) {
-        return issued.command() instanceof SetAttributesCommand set && set.size() != null
-                ? set.inode()
-                : null;
     }
 
     /**

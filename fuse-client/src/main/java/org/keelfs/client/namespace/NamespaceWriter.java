@@ -1,6 +1,5 @@
 package org.keelfs.client.namespace;
 
-import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -12,6 +11,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import java.util.function.IntFunction;
 import java.util.function.Predicate;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
@@ -28,9 +28,12 @@ import org.keelfs.client.api.Job;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.lease.AwaitedUse;
 import org.keelfs.client.lease.Leases;
+import org.keelfs.client.meta.CommandNumbers;
 import org.keelfs.client.meta.MetadataSession;
-import org.keelfs.client.restart.Fact.QueuedChange;
+import org.keelfs.client.restart.Fact;
 import org.keelfs.client.restart.MountRecord;
+import org.keelfs.client.restart.MountRecord.Facts;
+import org.keelfs.client.restart.Receipts;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.Caller;
@@ -98,8 +101,10 @@ public final class NamespaceWriter {
     private final Constructions constructions;
     private final MountRecord record;
 
-    /** What the {@link #record} has of the queue, in its order. */
-    private final ArrayDeque<QueuedChange> recorded = new ArrayDeque<>();
+    private final RecordedQueue recorded;
+
+    /** The batch that the previous process had in flight, until the sender takes it. */
+    private @Nullable Next resent;
 
     /**
      * Number of batches whose caller was killed or has timed out. Until their outcome is known the
@@ -127,7 +132,7 @@ public final class NamespaceWriter {
      * @param session an open session
      * @param enabled if false, every command waits for the server (setting sync_namespace)
      * @param timeoutMs time limit of an operation, which then fails with EIO
-     * @param record keeps the queued changes, so that a successor can report their loss
+     * @param record keeps the commands without a reply, so that a successor can send them again
      */
     public NamespaceWriter(
             MetadataSession session,
@@ -144,7 +149,8 @@ public final class NamespaceWriter {
         this.cache = cache;
         this.enabled = enabled;
         this.names = new CoveredNames(leases, () -> unsettled.get() == 0);
-        this.constructions = new Constructions(session::id);
+        this.constructions = new Constructions(session::id, record);
+        this.recorded = new RecordedQueue(queue, record);
         this.timeoutMs = timeoutMs;
         this.deadlines = new Deadlines(timeoutMs, session.deadlines().progress());
         VolumeInfo v = session.volume();
@@ -162,7 +168,9 @@ public final class NamespaceWriter {
                         new byte[0],
                         new InodeId(v.getRoot()),
                         owner);
-        this.local = new LocalCommands(cache, this::isKnown, volume, sessionRow(), queue);
+        this.local =
+                new LocalCommands(
+                        cache, this::isKnown, volume, sessionRow(), queue, recorded, record);
     }
 
     private SessionRow sessionRow() {
@@ -292,17 +300,11 @@ public final class NamespaceWriter {
         LocalCommands l = localOfSession();
         l.learnPool(session.inodePool());
         long nowNs = System.nanoTime();
-        long number = queue.lastNumber();
         List<CommandOutcome> outcomes = l.run(job, commands, nowNs);
         if (outcomes == null) {
             return null;
         }
         CommandOutcome last = outcomes.getLast().orThrow();
-        for (int i = 0; i < commands.size() && record.isKept(); i++) {
-            new QueuedCommand(commands.get(i), job, nowNs, outcomes.get(i))
-                    .facts(++number)
-                    .forEach(this::addToRecord);
-        }
         if (commands.getLast().command() instanceof CreateCommand) {
             leases.onMade(last.inodeOrThrow().inode(), use);
         }
@@ -317,25 +319,10 @@ public final class NamespaceWriter {
         if (constructions.remove(directory)) {
             local.queueUndecided(
                     issue(Caller.ROOT, new EndConstructionCommand(directory)), System.nanoTime());
+            record.remove(new Fact.Building(directory));
             wakeSender();
         }
         idle = queue.isEmpty();
-    }
-
-    private void addToRecord(QueuedChange change) {
-        recorded.add(change);
-        record.add(change);
-    }
-
-    private void removeAnsweredFromRecord() {
-        while (!recorded.isEmpty() && recorded.getFirst().number() <= queue.answered()) {
-            record.remove(recorded.removeFirst());
-        }
-    }
-
-    /** The inode numbers of the session that no command has used. */
-    public synchronized InodePool unusedInodes() {
-        return localOfSession().session().pool().merged(session.inodePool());
     }
 
     // ---- decided by the server ----
@@ -387,7 +374,7 @@ public final class NamespaceWriter {
     private List<CommandOutcome> send(
             Job job, List<IssuedCommand> commands, Consumer<SubmitReply> onArrival) {
 
-        var batch = new DirectBatch(job, commands, leases, unsettled);
+        var batch = new DirectBatch(job, commands, leases, unsettled, record);
         drain();
         Consumer<SubmitReply> learn =
                 reply -> {
@@ -474,7 +461,7 @@ public final class NamespaceWriter {
             List<IssuedCommand> commands,
             Consumer<Errno> early,
             Consumer<SubmitReply> onArrival) {
-        var batch = new DirectBatch(job, commands, leases, unsettled);
+        var batch = new DirectBatch(job, commands, leases, unsettled, record);
         Consumer<SubmitReply> learn =
                 reply -> {
                     if (session.leasesLeftNs() > 0) {
@@ -700,16 +687,37 @@ public final class NamespaceWriter {
         }
     }
 
-    /** A batch, and the session under whose leases it was decided. No other session may send it. */
-    record Next(long session, Batch<QueuedCommand> batch) {}
+    /**
+     * A batch, and the session under whose leases it was decided. No other session may send it.
+     *
+     * @param firstSequence the number that the previous process has given to it, or 0
+     */
+    record Next(long session, Batch<QueuedCommand> batch, long firstSequence) {}
+
+    /** Returns the first sequence number of a batch, and records it for a successor. */
+    synchronized long number(Next next, CommandNumbers numbers) {
+        if (next.firstSequence != 0) {
+            return next.firstSequence;
+        }
+        int count = next.batch.items().size();
+        long first = numbers.begin(count);
+        if (next.batch.items().getFirst().number() > queue.answered()) {
+            recorded.onNumbered(first, count);
+        }
+        return first;
+    }
 
     /** Waits for the next batch that is due. Returns null when the mount is shutting down. */
     synchronized @Nullable Next awaitNext() {
         try {
             while (!session.isClosed()) {
+                if (resent instanceof Next again) {
+                    resent = null;
+                    return again;
+                }
                 Batch<QueuedCommand> batch = queue.next(System.nanoTime());
                 if (batch != null) {
-                    return new Next(session.id(), batch);
+                    return new Next(session.id(), batch, 0);
                 }
                 TimeUnit.NANOSECONDS.timedWait(this, POLL_INTERVAL_NS);
             }
@@ -725,7 +733,7 @@ public final class NamespaceWriter {
      */
     synchronized void onAnswered(Next next) {
         queue.onAnswered(next.batch);
-        removeAnsweredFromRecord();
+        recorded.onAnswered();
         if (replay != null && queue.isEmpty()) {
             replay.end();
             replay = null;
@@ -757,12 +765,60 @@ public final class NamespaceWriter {
                     losses++;
                 }
             }
+            replay.cancelDependents(queue.unanswered());
         }
         reports.forEach(Runnable::run);
         return true;
     }
 
     // ---- the session ----
+
+    /**
+     * Takes over the commands of the previous process. The queue is sent like one from before a
+     * suspension, because it may be one. Never waits.
+     *
+     * @return the step that waits for the outcome of all commands. A command that the server was to
+     *     decide, and has not applied so far, never takes effect
+     */
+    public synchronized Runnable inherit(
+            Facts facts, IntFunction<Job> jobOf, ReplayTarget target, Receipts receipts) {
+        long id = session.id();
+        local.begin(sessionRow());
+        facts.of(Fact.Building.class).forEach(site -> constructions.begin(site.directory()));
+        var inherited = new QueueReplay(target, record);
+        resent = recorded.inherit(id, facts, jobOf, inherited::cancel);
+        if (!queue.isEmpty()) {
+            idle = false;
+            replay = inherited;
+            replay(_ -> false, target);
+            notifyAll();
+        }
+        List<DirectBatch> batches = new ArrayList<>();
+        for (Fact.BatchSent sent : facts.of(Fact.BatchSent.class).toList()) {
+            var batch = new DirectBatch(sent, receipts.inherited(sent.request()), record);
+            if (sent.batch().getSession() == id) {
+                batches.add(batch);
+            } else {
+                batch.onEnded(null);
+            }
+        }
+        return () -> {
+            drain();
+            while (!batches.isEmpty()) {
+                DirectBatch batch = batches.removeLast();
+                if (session.submitUntilReplied(id, batch, this::learnMarks, Long.MAX_VALUE)
+                        == null) {
+                    batch.onEnded(null);
+                }
+            }
+        };
+    }
+
+    private void learnMarks(SubmitReply reply) {
+        reply.getResultsList().stream()
+                .filter(CommandResult::getBuilds)
+                .forEach(made -> constructions.begin(new InodeId(made.getInode().getInode())));
+    }
 
     /** The commands that the server has yet to confirm, in order. */
     public synchronized List<QueuedCommand> queued() {
@@ -777,7 +833,7 @@ public final class NamespaceWriter {
      */
     public synchronized void replay(Predicate<QueuedCommand> hasConflict, ReplayTarget target) {
         if (!queue.isEmpty()) {
-            replay = replay == null ? new QueueReplay(target) : replay;
+            replay = replay == null ? new QueueReplay(target, record) : replay;
             replay.judge(queue.unanswered(), hasConflict);
             session.setReplaying(true);
         }
@@ -794,7 +850,11 @@ public final class NamespaceWriter {
         synchronized (this) {
             lost = queue.onLost();
             constructions.onSessionLost();
-            removeAnsweredFromRecord();
+            recorded.onAnswered();
+            if (replay != null) {
+                replay.forget();
+            }
+            resent = null;
             replay = null;
             losses += lost.isEmpty() ? 0 : 1;
             idle = true;

@@ -6,6 +6,8 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.client.restart.Fact;
+import org.keelfs.client.restart.MountRecord;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.namespace.CommandQueue.Item;
@@ -25,15 +27,34 @@ final class QueueReplay {
     private final Set<Long> conflicts = new HashSet<>();
     private final Set<InodeId> outdated = new LinkedHashSet<>();
 
-    QueueReplay(ReplayTarget target) {
+    private final MountRecord record;
+
+    QueueReplay(ReplayTarget target, MountRecord record) {
         this.target = target;
+        this.record = record;
+    }
+
+    /** Marks one command as having a conflict. */
+    void cancel(long number) {
+        record.add(new Fact.Cancelled(number));
+        conflicts.add(number);
+    }
+
+    /** Marks the commands that depend on a failed one, because a successor knows of no failure. */
+    void cancelDependents(List<Item<QueuedCommand>> items) {
+        judge(items, queued -> !rule.admits(queued.command()));
+    }
+
+    /** The commands have their replies, or are lost. */
+    void forget() {
+        conflicts.forEach(number -> record.remove(new Fact.Cancelled(number)));
     }
 
     /** Marks the commands with a conflict. Earlier marks stay. */
     void judge(List<Item<QueuedCommand>> items, Predicate<QueuedCommand> hasConflict) {
         for (Item<QueuedCommand> item : items) {
             if (hasConflict.test(item.payload())) {
-                conflicts.add(item.number());
+                cancel(item.number());
             }
             item.payload().written().forEach(outdated::add);
         }
@@ -71,6 +92,7 @@ final class QueueReplay {
     }
 
     void end() {
+        forget();
         target.onReplayed(outdated);
     }
 }

@@ -5,7 +5,6 @@ import java.util.Objects;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.client.api.Job;
-import org.keelfs.client.restart.Fact.QueuedChange;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.namespace.Acl;
@@ -14,7 +13,6 @@ import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.PinCommand;
 import org.keelfs.namespace.RemoveXattrCommand;
-import org.keelfs.namespace.Replay;
 import org.keelfs.namespace.SetAttributesCommand;
 import org.keelfs.namespace.SetXattrCommand;
 
@@ -60,24 +58,6 @@ public record QueuedCommand(IssuedCommand issued, Job job, long sinceNs, Command
     /** All inodes on which the command needs a WRITE lease. */
     public Stream<InodeId> written() {
         return Stream.concat(parents().stream(), subjects().stream());
-    }
-
-    /**
-     * What a successor must report if this command is lost in a crash. A write-back is left out,
-     * because its file counts as unsaved until the server has it.
-     *
-     * @param number the position of the command in the queue
-     */
-    Stream<QueuedChange> facts(long number) {
-        if (command().isHousekeeping()) {
-            return Stream.empty();
-        }
-        int stopped = Replay.setsOnlyTimes(command()) ? 0 : job.id();
-        List<InodeId> parents = parents();
-        long parent = parents.isEmpty() ? 0 : parents.getFirst().value();
-        return Stream.concat(
-                subjects().stream().map(inode -> new QueuedChange(number, inode, parent, stopped)),
-                parents.stream().map(inode -> new QueuedChange(number, inode, 0, stopped)));
     }
 
     private static Stream<InodeId> inodes(@Nullable Attributes one, @Nullable Attributes other) {

@@ -57,6 +57,8 @@ final class ChunkOpener {
 
     private static final long WAIT_MAX_MS = 500;
 
+    private static final long RESERVED_COUNTERS = 1 << 16;
+
     private final OpenChunk.Shared shared;
     private final LayoutSource layouts;
     private final QuorumConfig config;
@@ -64,9 +66,16 @@ final class ChunkOpener {
     private final ScheduledExecutorService timer;
     private final CounterSource counters =
             new CounterSource() {
+                private long bound;
+
                 @Override
                 public synchronized long nextAbove(long seen) {
-                    return super.nextAbove(seen);
+                    long counter = super.nextAbove(seen);
+                    if (counter > bound) {
+                        bound = counter + RESERVED_COUNTERS;
+                        layouts.reserveCounters(bound);
+                    }
+                    return counter;
                 }
             };
     private final RoundStatistics rounds = new RoundStatistics();

@@ -82,4 +82,9 @@ public interface LayoutSource {
     default boolean isRefused() {
         return false;
     }
+
+    /**
+     * Called before the mount uses timestamp counters up to this one, which no successor may use.
+     */
+    default void reserveCounters(long bound) {}
 }

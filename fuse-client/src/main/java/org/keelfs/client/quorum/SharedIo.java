@@ -7,6 +7,7 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.quorum.ChunkIo.LookupResult;
@@ -202,11 +203,30 @@ public final class SharedIo {
      *     pack, whose sectors the nodes take for holes
      */
     public int write(long index, SectorRun run, Function<OpenChunk, PayloadSource> sectors) {
+        return write(index, run, sectors, null, 0);
+    }
+
+    /**
+     * Like {@link #write(long, SectorRun, Function)}, but can complete the write of an earlier
+     * process (R6).
+     *
+     * @param earlier the timestamp with which that process may have sent the run, or null
+     * @param earlierKeyId the key id of the chunk at that time
+     */
+    public int write(
+            long index,
+            SectorRun run,
+            Function<OpenChunk, PayloadSource> sectors,
+            @Nullable Timestamp earlier,
+            long earlierKeyId) {
         ValueRun sent = null;
-        long keyId = 0;
+        long keyId = earlierKeyId;
         while (true) {
             OpenedIn opened = open(index, true);
             OpenChunk chunk = Objects.requireNonNull(opened.result.chunk());
+            if (sent == null && earlier != null) {
+                sent = new ValueRun(run, earlier, sectors.apply(chunk).under(earlier));
+            }
             if (sent != null && keyId != chunk.keyId()) {
                 throw new FsException(Errno.EIO, "the chunk was replaced during a write");
             }

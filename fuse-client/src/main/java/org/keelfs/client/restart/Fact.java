@@ -1,9 +1,17 @@
 package org.keelfs.client.restart;
 
 import org.keelfs.base.Errno;
+import org.keelfs.lease.LeaseMode;
 import org.keelfs.lock.LockOwner;
 import org.keelfs.lock.RangeLock;
 import org.keelfs.model.InodeId;
+import org.keelfs.model.Name;
+import org.keelfs.model.Timestamp;
+import org.keelfs.schema.InodePool;
+import org.keelfs.wire.proto.MetadataProto.Attr;
+import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
+import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
+import org.keelfs.wire.proto.RestartProto.DecidedCommand;
 
 /**
  * An entry of the {@link MountRecord}: something that the next process of the mount must know if
@@ -18,15 +26,19 @@ public sealed interface Fact {
      * @param crashes the number of processes that ended without a planned restart
      * @param sinceMs when it took over, in milliseconds since 1970
      * @param crashedMs when a process last crashed, or 0
-     * @param lostFiles the number of files that lost changes or locks in that crash, and in those
-     *     that preceded it at intervals of less than a day
      */
-    record ServingProcess(
-            long pid, int restarts, int crashes, long sinceMs, long crashedMs, int lostFiles)
+    record ServingProcess(long pid, int restarts, int crashes, long sinceMs, long crashedMs)
             implements Fact {
         /** The number of processes that have served the mount before this one. */
         public int predecessors() {
             return restarts + crashes;
+        }
+
+        /**
+         * The first of the 2^40 numbers that this process has for handles, and for lock requests.
+         */
+        public long firstNumber() {
+            return ((long) predecessors() << 40) + 1;
         }
     }
 
@@ -50,8 +62,12 @@ public sealed interface Fact {
     /** The position of the last entry that the listing of a directory handle shows. */
     record ListingEnd(long handle, long position) implements Fact {}
 
-    /** A job holds the file locks of this owner, and has taken some through this handle. */
-    record HeldLock(long handle, int job, LockOwner owner) implements Fact {}
+    /**
+     * A job holds the file locks of this owner, and has taken some through this handle.
+     *
+     * @param sinceNs like all times in nanoseconds here, a {@link System#nanoTime}
+     */
+    record HeldLock(long handle, int job, LockOwner owner, long sinceNs) implements Fact {}
 
     /** A locked range of a file. */
     record LockedRange(InodeId inode, RangeLock lock) implements Fact {}
@@ -60,7 +76,9 @@ public sealed interface Fact {
     record PendingLock(InodeId inode, RangeLock lock) implements Fact {}
 
     /** A job has released a lock of this file, and what it has changed under it may be unsaved. */
-    record RecentLock(InodeId inode, int job) implements Fact {}
+    record RecentLock(
+            InodeId inode, int job, long sinceNs, long untilNs, boolean exclusive, boolean exposed)
+            implements Fact {}
 
     /** The kernel may have pages of this file that are older than the mount's lease on it. */
     record StalePages(InodeId inode) implements Fact {}
@@ -68,21 +86,9 @@ public sealed interface Fact {
     /** The locks of this handle are lost, so that it fails with EIO until it is closed. */
     record LostLock(long handle) implements Fact {}
 
-    /**
-     * A thread has changed the contents of a file, and that change may not be durable.
-     *
-     * @param parent the directory in which the file was last seen, for messages; 0 if unknown
-     */
-    record UnsavedWrite(InodeId inode, long parent, int job, int thread) implements Fact {}
-
-    /**
-     * A metadata operation has changed this inode, and the server has not confirmed it yet.
-     *
-     * @param number the operation's position in the queue of its process
-     * @param parent the inode's directory, for messages; 0 if unknown
-     * @param job the job that must be stopped if the operation is lost
-     */
-    record QueuedChange(long number, InodeId inode, long parent, int job) implements Fact {}
+    /** A job has changed the contents of a file, and that change may not be durable. */
+    record UnsavedWrite(InodeId inode, int job, int thread, long firstNs, long lastNs)
+            implements Fact {}
 
     /**
      * The write-back errors of an inode.
@@ -109,6 +115,101 @@ public sealed interface Fact {
      */
     record JobStop(int job, long handle) implements Fact {}
 
-    /** The next change by this process fails, unless fsync(2) reports the file's error first. */
+    /**
+     * The next change by this process fails, or for 0 that of its job, unless fsync(2) reports the
+     * file's error first.
+     */
     record LostData(int job, int process, InodeId inode) implements Fact {}
+
+    /** The mount's session with the metadata server, as the server has opened it. */
+    record Session(OpenSessionReply opened) implements Fact {}
+
+    /**
+     * The server incarnation from which a session has reclaimed its leases and locks.
+     *
+     * @param resuming the incarnation to which RESUME may have been sent, or 0
+     */
+    record Reclaimed(long session, long incarnation, long resuming) implements Fact {}
+
+    /** The session has used no sequence number from this one on. */
+    record NextCommand(long session, long sequence) implements Fact {}
+
+    /** The inode numbers of the session that no command has used. */
+    record UnusedInodes(long session, InodePool pool) implements Fact {}
+
+    /** No timestamp of this mount has a higher counter. */
+    record CounterBound(long counter) implements Fact {}
+
+    /**
+     * A lease for which no return has been sent.
+     *
+     * @param mode NONE while the mount waits to learn what a return leaves of the lease
+     * @param generation 0 for a new inode whose grant is still to come
+     */
+    record Lease(InodeId inode, LeaseMode mode, long generation) implements Fact {}
+
+    /** What writes have changed of a file and the server may lack. 0 stands for no change. */
+    record PendingFile(InodeId inode, long size, long mtimeNs, boolean killSuidGid)
+            implements Fact {}
+
+    /** A command that the mount has decided, and the server has not confirmed. */
+    record Queued(long number, int job, long sinceNs, DecidedCommand command) implements Fact {}
+
+    /** A queued command has a conflict, and must not be applied unless it already was. */
+    record Cancelled(long number) implements Fact {}
+
+    /** The first commands of the queue have been sent with these sequence numbers. */
+    record QueueSent(long firstSequence, int count) implements Fact {}
+
+    /**
+     * Commands that the server decides have been sent, and have no reply.
+     *
+     * @param request the request of the kernel that they carry out, or 0
+     */
+    record BatchSent(long request, SubmitRequest batch) implements Fact {}
+
+    /** The server may have marked this directory as under construction. */
+    record Building(InodeId directory) implements Fact {}
+
+    /** The server may have locks, waits or a delegation of this session on a file. */
+    record LockedFile(InodeId inode) implements Fact {}
+
+    /** The kernel may use this directory entry, or its absence, without a lookup. */
+    record ToldName(InodeId directory, Name name) implements Fact {}
+
+    /** The entries of this directory in the kernel may be stale, and are being expired. */
+    record ExpiringNames(InodeId directory) implements Fact {}
+
+    /** The last attributes of a removed inode that may be a working directory or an open pipe. */
+    record Removed(Attr attributes) implements Fact {}
+
+    /** A step of a request of the kernel that may have no reply yet ({@link Receipt}). */
+    sealed interface OfRequest extends Fact {
+        /** The kernel's number for the request. */
+        long request();
+    }
+
+    /** The request has begun to change the contents of a file. */
+    record Begun(long request) implements OfRequest {}
+
+    /** These bytes of the request are in the write buffer, and the file's size covers them. */
+    record Written(long request, long offset, int bytes) implements OfRequest {}
+
+    /**
+     * A command of the request has succeeded.
+     *
+     * @param resizes whether the command sets the size of a file
+     * @param made the inode to which it has given a name, or an empty message
+     */
+    record Applied(long request, boolean resizes, Attr made) implements OfRequest {}
+
+    /** The request has opened this handle. */
+    record HandleOpened(long request, long handle) implements OfRequest {}
+
+    /** The run of a write under DIRECT at this offset may have been sent with this timestamp. */
+    record Stamped(long request, long offset, long keyId, Timestamp timestamp)
+            implements OfRequest {}
+
+    /** The session has ended while the server was deciding a command of the request. */
+    record InDoubt(long request) implements OfRequest {}
 }

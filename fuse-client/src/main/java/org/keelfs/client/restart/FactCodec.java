@@ -1,110 +1,170 @@
 package org.keelfs.client.restart;
 
+import com.google.protobuf.InvalidProtocolBufferException;
+import java.nio.ByteBuffer;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Stream;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
-import org.keelfs.client.restart.Fact.Exported;
-import org.keelfs.client.restart.Fact.HeldLock;
-import org.keelfs.client.restart.Fact.Identity;
-import org.keelfs.client.restart.Fact.JobStop;
-import org.keelfs.client.restart.Fact.KnownJob;
-import org.keelfs.client.restart.Fact.ListingEnd;
-import org.keelfs.client.restart.Fact.LockedRange;
-import org.keelfs.client.restart.Fact.LostData;
-import org.keelfs.client.restart.Fact.LostLock;
-import org.keelfs.client.restart.Fact.OpenHandle;
-import org.keelfs.client.restart.Fact.PendingLock;
-import org.keelfs.client.restart.Fact.QueuedChange;
-import org.keelfs.client.restart.Fact.RecentLock;
-import org.keelfs.client.restart.Fact.ServingProcess;
-import org.keelfs.client.restart.Fact.StalePages;
-import org.keelfs.client.restart.Fact.StartedBy;
-import org.keelfs.client.restart.Fact.UnsavedWrite;
-import org.keelfs.client.restart.Fact.WriteError;
+import org.keelfs.lease.LeaseMode;
 import org.keelfs.lock.LockKind;
 import org.keelfs.lock.LockOwner;
 import org.keelfs.lock.RangeLock;
 import org.keelfs.model.InodeId;
+import org.keelfs.model.Name;
 import org.keelfs.model.SessionId;
+import org.keelfs.model.Timestamp;
+import org.keelfs.schema.InodePool;
+import org.keelfs.wire.proto.MetadataProto.Attr;
+import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
+import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
+import org.keelfs.wire.proto.RestartProto.DecidedCommand;
 
 /**
- * Converts a fact to the 64-bit words of its slot in the {@link MountRecord}, and back. The first
- * word is the kind of the fact, and its components follow in the order of their declaration. The
- * next release reads these words, so the number and the layout of a kind must never change.
- * Stateless.
+ * Converts a fact to 64-bit words for the {@link MountRecord}, and back. The first word is the kind
+ * of the fact, and its components follow in the order of their declaration. A message or a name
+ * comes last, as a length and its bytes. The next release reads these words, so the number and the
+ * layout of a kind must never change. Stateless.
  */
 final class FactCodec {
     // The flags of a lock.
     private static final long FLOCK = 1;
     private static final long EXCLUSIVE = 2;
 
+    /** The modes of a lease, by their numbers here. */
+    private static final List<LeaseMode> MODES =
+            List.of(LeaseMode.NONE, LeaseMode.READ, LeaseMode.WRITE, LeaseMode.DIRECT);
+
     private FactCodec() {}
 
     static long[] encode(Fact fact) {
         return switch (fact) {
-            case ServingProcess f ->
-                    new long[] {
-                        1,
-                        f.pid(),
-                        f.restarts(),
-                        f.crashes(),
-                        f.sinceMs(),
-                        f.crashedMs(),
-                        f.lostFiles()
-                    };
-            case Identity f -> new long[] {2, f.high(), f.low()};
-            case Exported _ -> new long[] {3};
-            case OpenHandle f ->
-                    new long[] {
-                        4,
-                        f.handle(),
-                        f.inode().value(),
-                        f.flags(),
-                        f.cached() ? 1 : 0,
-                        f.job(),
-                        f.errorsSeen()
-                    };
-            case ListingEnd f -> new long[] {5, f.handle(), f.position()};
-            case HeldLock(long handle, int job, LockOwner owner) ->
-                    new long[] {
-                        6, handle, job, owner.session().value(), flags(owner), owner.number()
-                    };
-            case LostLock f -> new long[] {7, f.handle()};
-            case UnsavedWrite f ->
-                    new long[] {8, f.inode().value(), f.parent(), f.job(), f.thread()};
-            case QueuedChange f ->
-                    new long[] {9, f.number(), f.inode().value(), f.parent(), f.job()};
-            case WriteError f ->
-                    new long[] {
-                        10,
-                        f.inode().value(),
-                        f.last().number(),
-                        f.count(),
-                        f.told(),
-                        f.toldToOthers(),
-                        f.toldToOwner()
-                    };
-            case KnownJob f -> new long[] {11, f.job(), f.parent()};
-            case StartedBy f -> new long[] {12, f.process(), f.job()};
-            case JobStop f -> new long[] {13, f.job(), f.handle()};
-            case LostData f -> new long[] {14, f.job(), f.process(), f.inode().value()};
-            case LockedRange f -> encode(15, f.inode(), f.lock());
-            case StalePages f -> new long[] {16, f.inode().value()};
-            case PendingLock f -> encode(17, f.inode(), f.lock());
-            case RecentLock f -> new long[] {18, f.inode().value(), f.job()};
+            case Fact.ServingProcess f ->
+                    words(1, f.pid(), f.restarts(), f.crashes(), f.sinceMs(), f.crashedMs());
+            case Fact.Identity f -> words(2, f.high(), f.low());
+            case Fact.Exported _ -> words(3);
+            case Fact.OpenHandle f ->
+                    words(
+                            4,
+                            f.handle(),
+                            f.inode().value(),
+                            f.flags(),
+                            bit(f.cached()),
+                            f.job(),
+                            f.errorsSeen());
+            case Fact.ListingEnd f -> words(5, f.handle(), f.position());
+            case Fact.HeldLock(long handle, int job, LockOwner owner, long sinceNs) ->
+                    words(
+                            6,
+                            handle,
+                            job,
+                            owner.session().value(),
+                            flags(owner),
+                            owner.number(),
+                            sinceNs);
+            case Fact.LostLock f -> words(7, f.handle());
+            case Fact.WriteError f ->
+                    words(
+                            10,
+                            f.inode().value(),
+                            f.last().number(),
+                            f.count(),
+                            f.told(),
+                            f.toldToOthers(),
+                            f.toldToOwner());
+            case Fact.KnownJob f -> words(11, f.job(), f.parent());
+            case Fact.StartedBy f -> words(12, f.process(), f.job());
+            case Fact.JobStop f -> words(13, f.job(), f.handle());
+            case Fact.LostData f -> words(14, f.job(), f.process(), f.inode().value());
+            case Fact.LockedRange f -> encode(15, f.inode(), f.lock());
+            case Fact.StalePages f -> words(16, f.inode().value());
+            case Fact.PendingLock f -> encode(17, f.inode(), f.lock());
+            case Fact.RecentLock f ->
+                    words(
+                            19,
+                            f.inode().value(),
+                            f.job(),
+                            f.sinceNs(),
+                            f.untilNs(),
+                            bit(f.exclusive()),
+                            bit(f.exposed()));
+            case Fact.UnsavedWrite f ->
+                    words(20, f.inode().value(), f.job(), f.thread(), f.firstNs(), f.lastNs());
+            case Fact.Session f -> with(f.opened().toByteArray(), 21);
+            case Fact.Reclaimed f -> words(22, f.session(), f.incarnation(), f.resuming());
+            case Fact.NextCommand f -> words(23, f.session(), f.sequence());
+            case Fact.UnusedInodes(long session, InodePool pool) ->
+                    words(24, session, pool.next(), pool.end(), pool.spare(), pool.spareEnd());
+            case Fact.CounterBound f -> words(25, f.counter());
+            case Fact.Lease f ->
+                    words(26, f.inode().value(), MODES.indexOf(f.mode()), f.generation());
+            case Fact.PendingFile f ->
+                    words(27, f.inode().value(), f.size(), f.mtimeNs(), bit(f.killSuidGid()));
+            case Fact.Queued f ->
+                    with(f.command().toByteArray(), 28, f.number(), f.job(), f.sinceNs());
+            case Fact.Cancelled f -> words(29, f.number());
+            case Fact.QueueSent f -> words(30, f.firstSequence(), f.count());
+            case Fact.BatchSent f -> with(f.batch().toByteArray(), 31, f.request());
+            case Fact.Building f -> words(32, f.directory().value());
+            case Fact.LockedFile f -> words(33, f.inode().value());
+            case Fact.ToldName f -> with(f.name().bytes(), 34, f.directory().value());
+            case Fact.ExpiringNames f -> words(35, f.directory().value());
+            case Fact.Removed f -> with(f.attributes().toByteArray(), 36);
+            case Fact.Begun f -> words(37, f.request());
+            case Fact.Written f -> words(38, f.request(), f.offset(), f.bytes());
+            case Fact.Applied f -> with(f.made().toByteArray(), 39, f.request(), bit(f.resizes()));
+            case Fact.HandleOpened f -> words(40, f.request(), f.handle());
+            case Fact.Stamped(long request, long offset, long keyId, Timestamp stamp) ->
+                    words(
+                            41,
+                            request,
+                            offset,
+                            keyId,
+                            stamp.epoch(),
+                            stamp.counter(),
+                            stamp.session());
+            case Fact.InDoubt f -> words(42, f.request());
         };
     }
 
+    private static long[] words(long... words) {
+        return words;
+    }
+
+    private static long bit(boolean value) {
+        return value ? 1 : 0;
+    }
+
+    private static long[] with(byte[] bytes, long... words) {
+        int count = Math.ceilDiv(bytes.length, Long.BYTES);
+        long[] all = Arrays.copyOf(words, words.length + 1 + count);
+        all[words.length] = bytes.length;
+        ByteBuffer.wrap(Arrays.copyOf(bytes, count * Long.BYTES))
+                .asLongBuffer()
+                .get(all, words.length + 1, count);
+        return all;
+    }
+
+    private static byte[] bytes(long[] words, int at) {
+        int count = Math.toIntExact(Math.ceilDiv(words[at], Long.BYTES));
+        Objects.checkFromIndexSize(at + 1, count, words.length);
+        var bytes = ByteBuffer.allocate(count * Long.BYTES);
+        bytes.asLongBuffer().put(words, at + 1, count);
+        return Arrays.copyOf(bytes.array(), (int) words[at]);
+    }
+
     private static long[] encode(int kind, InodeId inode, RangeLock lock) {
-        return new long[] {
-            kind,
-            inode.value(),
-            lock.owner().session().value(),
-            flags(lock.owner()) | (lock.exclusive() ? EXCLUSIVE : 0),
-            lock.owner().number(),
-            lock.start(),
-            lock.end(),
-            lock.process()
-        };
+        return words(
+                kind,
+                inode.value(),
+                lock.owner().session().value(),
+                flags(lock.owner()) | (lock.exclusive() ? EXCLUSIVE : 0),
+                lock.owner().number(),
+                lock.start(),
+                lock.end(),
+                lock.process());
     }
 
     private static RangeLock lock(long[] w) {
@@ -122,42 +182,80 @@ final class FactCodec {
                 number);
     }
 
+    /** Whether these words describe the mount as a whole, and so change only in a takeover. */
+    static boolean isOfMount(long[] words) {
+        return words[0] >= 1 && words[0] <= 3;
+    }
+
     /**
-     * @throws FsException EINVAL for a kind that this release does not know
+     * Returns the fact, or nothing for the kinds with which 0.3.0 has only reported losses.
+     *
+     * @throws FsException EINVAL for words that this release cannot read
      */
-    static Fact decode(long[] w) {
+    static Stream<Fact> decode(long[] words) {
+        try {
+            return words[0] == 8 || words[0] == 9 || words[0] == 18
+                    ? Stream.empty()
+                    : Stream.of(parse(words));
+        } catch (InvalidProtocolBufferException e) {
+            throw new FsException(Errno.EINVAL, "a damaged entry of the kind " + words[0], e);
+        }
+    }
+
+    private static Fact parse(long[] w) throws InvalidProtocolBufferException {
         return switch ((int) w[0]) {
-            case 1 -> new ServingProcess(w[1], (int) w[2], (int) w[3], w[4], w[5], (int) w[6]);
-            case 2 -> new Identity(w[1], w[2]);
-            case 3 -> new Exported();
+            case 1 -> new Fact.ServingProcess(w[1], (int) w[2], (int) w[3], w[4], w[5]);
+            case 2 -> new Fact.Identity(w[1], w[2]);
+            case 3 -> new Fact.Exported();
             case 4 ->
-                    new OpenHandle(
+                    new Fact.OpenHandle(
                             w[1], new InodeId(w[2]), (int) w[3], w[4] != 0, (int) w[5], (int) w[6]);
-            case 5 -> new ListingEnd(w[1], w[2]);
-            case 6 -> new HeldLock(w[1], (int) w[2], owner(w[3], w[4], w[5]));
-            case 7 -> new LostLock(w[1]);
-            case 8 -> new UnsavedWrite(new InodeId(w[1]), w[2], (int) w[3], (int) w[4]);
-            case 9 -> new QueuedChange(w[1], new InodeId(w[2]), w[3], (int) w[4]);
+            case 5 -> new Fact.ListingEnd(w[1], w[2]);
+            case 6 -> new Fact.HeldLock(w[1], (int) w[2], owner(w[3], w[4], w[5]), w[6]);
+            case 7 -> new Fact.LostLock(w[1]);
             case 10 ->
-                    new WriteError(
+                    new Fact.WriteError(
                             new InodeId(w[1]),
                             Errno.of((int) w[2]),
                             (int) w[3],
                             (int) w[4],
                             (int) w[5],
                             (int) w[6]);
-            case 11 -> new KnownJob((int) w[1], (int) w[2]);
-            case 12 -> new StartedBy((int) w[1], (int) w[2]);
-            case 13 -> new JobStop((int) w[1], w[2]);
-            case 14 -> new LostData((int) w[1], (int) w[2], new InodeId(w[3]));
-            case 15 -> new LockedRange(new InodeId(w[1]), lock(w));
-            case 16 -> new StalePages(new InodeId(w[1]));
-            case 17 -> new PendingLock(new InodeId(w[1]), lock(w));
-            case 18 -> new RecentLock(new InodeId(w[1]), (int) w[2]);
-            default ->
-                    throw new FsException(
-                            Errno.EINVAL,
-                            "the mount's record has an entry of the unknown kind " + w[0]);
+            case 11 -> new Fact.KnownJob((int) w[1], (int) w[2]);
+            case 12 -> new Fact.StartedBy((int) w[1], (int) w[2]);
+            case 13 -> new Fact.JobStop((int) w[1], w[2]);
+            case 14 -> new Fact.LostData((int) w[1], (int) w[2], new InodeId(w[3]));
+            case 15 -> new Fact.LockedRange(new InodeId(w[1]), lock(w));
+            case 16 -> new Fact.StalePages(new InodeId(w[1]));
+            case 17 -> new Fact.PendingLock(new InodeId(w[1]), lock(w));
+            case 19 ->
+                    new Fact.RecentLock(
+                            new InodeId(w[1]), (int) w[2], w[3], w[4], w[5] != 0, w[6] != 0);
+            case 20 -> new Fact.UnsavedWrite(new InodeId(w[1]), (int) w[2], (int) w[3], w[4], w[5]);
+            case 21 -> new Fact.Session(OpenSessionReply.parseFrom(bytes(w, 1)));
+            case 22 -> new Fact.Reclaimed(w[1], w[2], w[3]);
+            case 23 -> new Fact.NextCommand(w[1], w[2]);
+            case 24 -> new Fact.UnusedInodes(w[1], new InodePool(w[2], w[3], w[4], w[5]));
+            case 25 -> new Fact.CounterBound(w[1]);
+            case 26 -> new Fact.Lease(new InodeId(w[1]), MODES.get((int) w[2]), w[3]);
+            case 27 -> new Fact.PendingFile(new InodeId(w[1]), w[2], w[3], w[4] != 0);
+            case 28 ->
+                    new Fact.Queued(w[1], (int) w[2], w[3], DecidedCommand.parseFrom(bytes(w, 4)));
+            case 29 -> new Fact.Cancelled(w[1]);
+            case 30 -> new Fact.QueueSent(w[1], (int) w[2]);
+            case 31 -> new Fact.BatchSent(w[1], SubmitRequest.parseFrom(bytes(w, 2)));
+            case 32 -> new Fact.Building(new InodeId(w[1]));
+            case 33 -> new Fact.LockedFile(new InodeId(w[1]));
+            case 34 -> new Fact.ToldName(new InodeId(w[1]), Name.of(bytes(w, 2)));
+            case 35 -> new Fact.ExpiringNames(new InodeId(w[1]));
+            case 36 -> new Fact.Removed(Attr.parseFrom(bytes(w, 1)));
+            case 37 -> new Fact.Begun(w[1]);
+            case 38 -> new Fact.Written(w[1], w[2], (int) w[3]);
+            case 39 -> new Fact.Applied(w[1], w[2] != 0, Attr.parseFrom(bytes(w, 3)));
+            case 40 -> new Fact.HandleOpened(w[1], w[2]);
+            case 41 -> new Fact.Stamped(w[1], w[2], w[3], new Timestamp(w[4], w[5], w[6]));
+            case 42 -> new Fact.InDoubt(w[1]);
+            default -> throw new FsException(Errno.EINVAL, "an entry of the unknown kind " + w[0]);
         };
     }
 }

@@ -3,71 +3,81 @@ package org.keelfs.client.restart;
 import java.io.IOException;
 import java.lang.invoke.VarHandle;
 import java.nio.LongBuffer;
-import java.util.ArrayList;
-import java.util.BitSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
 import org.keelfs.base.Invariant;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * A set of {@link Fact}s in memory that outlives the process of a mount. Each part of the mount
- * adds a fact before it sends the reply that depends on it, so that a successor finds the fact no
- * matter when this process is killed. Updating the set takes no system call. Guarded by its own
- * monitor, under which no other lock is taken.
- *
- * <p>The memory is an array of slots of eight 64-bit words, in the byte order of the host. The
- * first word of a slot is 0 while the slot is free, and is written last. A nonzero first word in
- * slot 0 means that the record is incomplete, because there was no memory for a fact.
+ * records a fact before it sends the reply or the call that depends on it, so that a successor
+ * finds the fact no matter when this process is killed. An update is atomic, and takes no system
+ * call. Guarded by its own monitor, under which no other lock is taken.
  */
 public final class MountRecord {
-    private static final Logger LOG = LoggerFactory.getLogger(MountRecord.class);
-
     /** For a client that has no successor. It records nothing. */
     public static final MountRecord NONE = new MountRecord(null);
 
-    private static final int SLOT_WORDS = 8;
-
-    /** 64 KiB. The size doubles whenever all slots are in use. */
-    private static final int FIRST_SLOTS = 1_024;
-
-    /** The memory that the processes of one mount share. */
-    public interface Memory {
-        /**
-         * Returns all of the memory, after extending it with zeros to at least this many words.
-         *
-         * @throws IOException if it cannot be extended
-         */
-        LongBuffer map(int wordsMin) throws IOException;
-    }
-
-    /**
-     * What an earlier process has recorded. A fact may appear twice, or in two versions.
-     *
-     * @param isComplete false if that process could not record some fact
-     */
-    public record Facts(List<Fact> all, boolean isComplete) {
+    /** What an earlier process has recorded. */
+    public record Facts(List<Fact> all) {
         /** The facts of one kind. */
         public <T extends Fact> Stream<T> of(Class<T> kind) {
             return all.stream().filter(kind::isInstance).map(kind::cast);
         }
     }
 
-    private final @Nullable Memory memory;
-    private final Map<Fact, Integer> slots = new HashMap<>();
-    private final BitSet used = new BitSet();
-    private final BitSet inherited = new BitSet();
-    private LongBuffer words = LongBuffer.allocate(0);
+    /** A place for one fact at a time. It is cheaper than {@link #add} and {@link #remove}. */
+    public final class Cell {
+        /** The first slot of the fact, or 0. Written under the record's monitor. */
+        private volatile int slot;
 
-    /** No slot below this one is free. */
-    private int firstFree = 1;
+        private Cell() {}
 
-    /** Creates a record that must not be changed before {@link #take}. */
-    public MountRecord(@Nullable Memory memory) {
+        /** Replaces the fact. Does nothing before the record is {@link #take taken}. */
+        public void set(Fact fact) {
+            if (memory == null) {
+                return;
+            }
+            long[] encoded = FactCodec.encode(fact);
+            synchronized (MountRecord.this) {
+                if (slots != null) {
+                    slots.end(slot);
+                    slot = slots.begin(encoded);
+                    commitIfDue();
+                }
+            }
+        }
+
+        /** Removes the fact, if there is one. */
+        public void clear() {
+            if (slot == 0) {
+                return;
+            }
+            synchronized (MountRecord.this) {
+                if (slots != null) {
+                    slots.end(slot);
+                    slot = 0;
+                    commitIfDue();
+                }
+            }
+        }
+    }
+
+    private final @Nullable SharedMemory memory;
+    private final Map<Fact, Cell> cells = new HashMap<>();
+
+    /** Null until this process is the only writer. */
+    private @Nullable Slots slots;
+
+    /** The number of changes in progress. A takeover counts as one. */
+    private int depth;
+
+    /** Creates a record that ignores all updates before {@link #take}. */
+    public MountRecord(@Nullable SharedMemory memory) {
         this.memory = memory;
     }
 
@@ -76,113 +86,160 @@ public final class MountRecord {
         return memory != null;
     }
 
-    /**
-     * Reads the facts of a process that may still be running. Only those that it does not change in
-     * the meantime are reliable.
-     */
-    public synchronized Facts peek() throws IOException {
-        LongBuffer all = map(FIRST_SLOTS);
-        var facts = new ArrayList<Fact>();
-        var slot = new long[SLOT_WORDS];
-        for (int at = SLOT_WORDS; at < all.capacity(); at += SLOT_WORDS) {
-            all.get(at, slot);
-            if (slot[0] != 0) {
-                facts.add(FactCodec.decode(slot));
-            }
-        }
-        return new Facts(facts, all.get(0) == 0);
+    /** The memory for the data cache, which belongs to the same state as the facts. */
+    public SharedPages pages() {
+        return new SharedPages(memory == null ? new PrivateMemory() : memory, this);
     }
 
-    private LongBuffer map(int slotsMin) throws IOException {
+    private SharedMemory memory() {
         Invariant.check(memory != null, "a record without memory is read");
-        return memory.map(slotsMin * SLOT_WORDS);
+        return memory;
+    }
+
+    private LongBuffer header() {
+        try {
+            return memory().words(Slots.FIRST_WORDS);
+        } catch (IOException e) {
+            throw new FsException(Errno.EIO, "cannot read the mount's record: " + e, e);
+        }
+    }
+
+    /** The process and the identity of the mount, while another process may still serve it. */
+    public synchronized Facts peek() throws IOException {
+        return new Facts(
+                new Slots(memory())
+                        .heads()
+                        .filter(FactCodec::isOfMount)
+                        .flatMap(FactCodec::decode)
+                        .toList());
     }
 
     /**
      * Makes this process the only writer, and returns the facts of its predecessor, which must have
-     * exited. They stay in the memory until {@link #forgetInherited}, in case this process is
-     * killed before it has added its own.
+     * exited. No update takes effect before {@link #forgetInherited}, so if this process is killed
+     * until then, the next one finds the same facts.
+     *
+     * @throws FsException if the record is incomplete or damaged
      */
     public synchronized Facts take() throws IOException {
-        words = map(FIRST_SLOTS);
-        for (int slot = 1; slot * SLOT_WORDS < words.capacity(); slot++) {
-            inherited.set(slot, words.get(slot * SLOT_WORDS) != 0);
+        var taken = new Slots(memory());
+        FsException.require(taken.isComplete(), Errno.ENOSPC, "the mount's record is incomplete");
+        try {
+            var facts = new Facts(taken.recover().stream().flatMap(FactCodec::decode).toList());
+            slots = taken;
+            depth = 1;
+            return facts;
+        } catch (RuntimeException e) {
+            throw new FsException(Errno.EINVAL, "the mount's record is damaged: " + e, e);
         }
-        used.or(inherited);
-        return peek();
     }
 
-    /** Removes the facts that {@link #take} has returned, apart from those added again since. */
+    /** Replaces the facts that {@link #take} has returned by those that were recorded since. */
     public synchronized void forgetInherited() {
-        inherited.stream().forEach(this::free);
-        inherited.clear();
+        depth--;
+        commitIfDue();
     }
 
-    /** Adds a fact, unless the record has it. If memory is short, the record becomes incomplete. */
+    /** Runs updates that a successor sees all or none of. They must take no other lock. */
+    public void change(Runnable updates) {
+        if (memory == null) {
+            updates.run();
+            return;
+        }
+        synchronized (this) {
+            depth++;
+            try {
+                updates.run();
+            } finally {
+                depth--;
+                commitIfDue();
+            }
+        }
+    }
+
+    private void commitIfDue() {
+        if (depth == 0 && slots != null) {
+            slots.commit();
+        }
+    }
+
+    /** Returns an empty cell. */
+    public Cell cell() {
+        return new Cell();
+    }
+
+    /** Adds a fact, unless the record has it. */
     public void add(Fact fact) {
         if (memory == null) {
             return;
         }
         synchronized (this) {
-            Invariant.check(words.capacity() > 0, "a fact is added before the record is taken");
-            int slot = used.nextClearBit(firstFree);
-            if (slots.containsKey(fact) || !tryReach(slot)) {
-                return;
+            if (slots != null && !cells.containsKey(fact)) {
+                var cell = new Cell();
+                cell.set(fact);
+                cells.put(fact, cell);
             }
-            long[] encoded = FactCodec.encode(fact);
-            words.put(slot * SLOT_WORDS + 1, encoded, 1, encoded.length - 1);
-            VarHandle.storeStoreFence();
-            words.put(slot * SLOT_WORDS, encoded[0]);
-            VarHandle.storeStoreFence();
-            used.set(slot);
-            firstFree = slot + 1;
-            slots.put(fact, slot);
         }
     }
 
-    private boolean tryReach(int slot) {
-        if (slot * SLOT_WORDS >= words.capacity() && words.get(0) == 0) {
-            try {
-                words = map(2 * slot);
-            } catch (IOException e) {
-                words.put(0, 1);
-                LOG.error(
-                        "This mount can no longer be restarted, and will not survive a crash: its record cannot grow: {}",
-                        e.getMessage());
-            }
-        }
-        return slot * SLOT_WORDS < words.capacity();
-    }
-
-    /** Removes a fact, if the record has it. */
+    /** Removes a fact that was {@link #add added}, if the record has it. */
     public void remove(Fact fact) {
         if (memory == null) {
             return;
         }
         synchronized (this) {
-            if (slots.remove(fact) instanceof Integer slot) {
-                free(slot);
+            if (cells.remove(fact) instanceof Cell cell) {
+                cell.clear();
             }
         }
     }
 
-    /** Replaces one version of a fact with the next, so that at no time the record lacks both. */
+    /** Replaces one version of a fact with the next. */
     public void replace(@Nullable Fact old, Fact next) {
-        add(next);
-        if (old != null && !old.equals(next)) {
-            remove(old);
+        change(
+                () -> {
+                    if (old != null) {
+                        remove(old);
+                    }
+                    add(next);
+                });
+    }
+
+    /** Whether every fact so far has found memory. */
+    public synchronized boolean isComplete() {
+        return slots != null && slots.isComplete();
+    }
+
+    /** Counts a takeover, and returns how many have begun since one last {@link #onSettled}. */
+    public synchronized long countTakeover() {
+        LongBuffer header = header();
+        header.put(Slots.TAKEOVERS, header.get(Slots.TAKEOVERS) + 1);
+        return header.get(Slots.TAKEOVERS);
+    }
+
+    /** This process has served the state that it inherited, so that state is not what crashes. */
+    public synchronized void onSettled() {
+        header().put(Slots.TAKEOVERS, 0);
+    }
+
+    synchronized int slabs() {
+        return memory == null ? 0 : (int) header().get(Slots.SLABS);
+    }
+
+    synchronized void onSlabs(int count) {
+        if (memory != null && count > slabs()) {
+            header().put(Slots.SLABS, count);
+            VarHandle.storeStoreFence();
         }
     }
 
-    private void free(int slot) {
-        words.put(slot * SLOT_WORDS, 0);
-        VarHandle.storeStoreFence();
-        used.clear(slot);
-        firstFree = Math.min(firstFree, slot);
+    /** Returns a copy of the facts, without the pages, for {@link #load}. */
+    public synchronized long[] copy() throws IOException {
+        return new Slots(memory()).copy();
     }
 
-    /** Whether every fact so far has found a slot. */
-    public synchronized boolean isComplete() {
-        return words.capacity() > 0 && words.get(0) == 0;
+    /** Fills a record that was never used with a {@link #copy}. */
+    public synchronized void load(long[] copy) throws IOException {
+        memory().words(copy.length).put(0, copy);
     }
 }

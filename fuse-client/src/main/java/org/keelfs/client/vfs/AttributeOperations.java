@@ -127,7 +127,11 @@ final class AttributeOperations {
 
     Attributes set(Call call, InodeId inode, AttributeChange change) {
         try {
-            return change(call, inode, change);
+            // New times are set again, because the inherited time of a write would replace them.
+            boolean isDone =
+                    (change.size() != null || change.mtimeNs() == null)
+                            && ResentChanges.hasTakenEffect();
+            return isDone ? reader.attributes(call, inode) : change(call, inode, change);
         } finally {
             boolean changesPermissions =
                     change.mode() != null || change.uid() != null || change.gid() != null;
@@ -232,7 +236,7 @@ final class AttributeOperations {
         if (size < file.size() || file.trimBound() > file.size()) {
             return false;
         }
-        file.onWrite(size, clock.wallNs(), change.killSuidGid());
+        file.completeWrite(size, 0, clock.wallNs(), change.killSuidGid());
         writeBacks.note(state.inode);
         return true;
     }

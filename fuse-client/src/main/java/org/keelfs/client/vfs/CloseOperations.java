@@ -23,7 +23,7 @@ import org.keelfs.model.InodeId;
 final class CloseOperations {
     private final Leases leases;
     private final FileData data;
-    private final FileWriters writers;
+
     private final InodeAccess access;
     private final Handles handles;
     private final UnlinkGrace kept;
@@ -49,7 +49,7 @@ final class CloseOperations {
         this.waits = waits;
         this.leases = parts.leases();
         this.data = parts.data();
-        this.writers = parts.writers();
+
         this.access = parts.access();
         this.handles = handles;
         this.kept = kept;
@@ -76,9 +76,9 @@ final class CloseOperations {
             writer.sync();
         }
         FsException failure = storeIfSpaceIsShort(call, inode);
-        writers.forgetIfSaved(inode);
+
         try (FileState state = access.lock(call, inode)) {
-            Errno error = state.errors.after(open.errorsSeen());
+            Errno error = state.errors.after(open.errorsBeforeClose());
             closed.onClose(open.job, state, error != null || failure != null);
             if (error != null) {
                 throw state.lostWrite(error);

@@ -113,6 +113,14 @@ final class ClosedFiles {
     private final Map<InodeId, Closed> exposed = new ConcurrentHashMap<>();
 
     /**
+     * The constructions of the previous process. It is not known which files belong to which, so
+     * each waits for all {@link #inheritedFiles}.
+     */
+    private final Set<InodeId> inheritedSites = ConcurrentHashMap.newKeySet();
+
+    private final Set<InodeId> inheritedFiles = ConcurrentHashMap.newKeySet();
+
+    /**
      * The calls of {@link #storeSoon} that are pending, or were served within {@link #GATHER_MS}.
      */
     private final AtomicInteger requests = new AtomicInteger();
@@ -164,6 +172,13 @@ final class ClosedFiles {
             exposed.put(inode, closed);
             storeSoon();
         }
+    }
+
+    /** Ends the constructions of the previous process, as soon as these closed files are stored. */
+    void inherit(Map<FileState, List<Job>> files) {
+        files.forEach((state, writers) -> writers.forEach(job -> onClose(job, state, false)));
+        files.keySet().forEach(state -> inheritedFiles.add(state.inode));
+        inheritedSites.addAll(constructions.stopDue(true));
     }
 
     private boolean isUnsaved(FileState state) {
@@ -349,17 +364,24 @@ final class ClosedFiles {
     }
 
     private List<Closed> unsavedIn(List<InodeId> directories) {
-        return directories.stream()
-                .flatMap(directory -> constructions.filesOf(directory).stream())
+        boolean hasInherited = directories.stream().anyMatch(inheritedSites::contains);
+        return Stream.concat(
+                        hasInherited ? inheritedFiles.stream() : Stream.empty(),
+                        directories.stream()
+                                .flatMap(directory -> constructions.filesOf(directory).stream()))
                 .map(unsaved::get)
                 .filter(Objects::nonNull)
                 .toList();
     }
 
     private void clearMarks(List<InodeId> ending) {
+        inheritedFiles.removeIf(file -> !unsaved.containsKey(file));
         for (InodeId directory : ending) {
-            if (unsavedIn(List.of(directory)).isEmpty()) {
+            if (inheritedSites.contains(directory)
+                    ? inheritedFiles.isEmpty()
+                    : unsavedIn(List.of(directory)).isEmpty()) {
                 writer.endConstruction(directory);
+                inheritedSites.remove(directory);
             }
         }
     }

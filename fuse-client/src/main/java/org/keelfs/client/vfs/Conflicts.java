@@ -25,7 +25,8 @@ public final class Conflicts {
     private final SequencedSet<InodeId> inodes = new LinkedHashSet<>();
     private long lastMs;
 
-    synchronized void add(InodeId inode) {
+    /** A file has lost changes or locks. */
+    public synchronized void add(InodeId inode) {
         inodes.addFirst(inode);
         if (inodes.size() > INODES_MAX) {
             inodes.removeLast();
@@ -33,7 +34,8 @@ public final class Conflicts {
         lastMs = System.currentTimeMillis();
     }
 
-    synchronized void describe(ReleasedSession.Builder session) {
+    /** Adds the conflicts to what a successor gets. */
+    public synchronized void describe(ReleasedSession.Builder session) {
         inodes.forEach(inode -> session.addConflicts(inode.value()));
         session.setLastConflictMs(lastMs);
     }

@@ -244,21 +244,15 @@ final class DirectOperations {
     }
 
     private void report(DirectFile file) {
-        file.report(
-                sectors -> {
-                    var changes =
-                            new WriteBackCommand(
-                                    file.id(), 0, clock.wallNs(), 0, sectors, false, 0);
-                    try (NamespaceWriter.PendingChange _ =
-                            parts.writer().change(List.of(file.id()))) {
-                        var _ =
-                                parts.writer()
-                                        .submit(
-                                                List.of(
-                                                        parts.writer()
-                                                                .issue(Caller.ROOT, changes)));
-                    }
-                });
+        file.report(sectors -> report(file.id(), sectors));
+    }
+
+    /** Gives a file a new modification time, and waits. */
+    void report(InodeId file, long sectors) {
+        var changes = new WriteBackCommand(file, 0, clock.wallNs(), 0, sectors, false, 0);
+        try (NamespaceWriter.PendingChange _ = parts.writer().change(List.of(file))) {
+            var _ = parts.writer().submit(List.of(parts.writer().issue(Caller.ROOT, changes)));
+        }
     }
 
     /**

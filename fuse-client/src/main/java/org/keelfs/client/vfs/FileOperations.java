@@ -32,6 +32,8 @@ import org.keelfs.client.lease.Leases;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.client.quota.MountQuotas;
 import org.keelfs.client.quota.Reservation;
+import org.keelfs.client.restart.Fact;
+import org.keelfs.client.restart.Receipt;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.FileSize;
 import org.keelfs.model.InodeId;
@@ -177,6 +179,7 @@ final class FileOperations {
                             : LeaseOptions.NONE;
             try (InodeUse use = access.use(call, inode, LeaseMode.READ, true, options)) {
                 locks.check(handle);
+                requireNoLoss(inode, handle);
                 if (use.isDirect()) {
                     OptionalInt count = direct.read(call, use, handle, offset, target);
                     if (count.isPresent()) {
@@ -211,6 +214,18 @@ final class FileOperations {
     void beforeWrite(Call call, FileState state, long handle) {
         locks.check(handle);
         writers.beforeWrite(call, state);
+    }
+
+    /**
+     * Fails a read of a file that has lost data, because it would silently return older contents.
+     */
+    private void requireNoLoss(InodeId inode, long handle) {
+        if (states.ifPresent(inode) instanceof FileState state
+                && state.errors.barsReads()
+                && handles.file(handle) instanceof FileHandle open) {
+            open.wasReadRefused = true;
+            throw state.lostWrite(Errno.EIO);
+        }
     }
 
     private int fillPages(Call call, InodeUse use, long offset, ByteBuffer target) {
@@ -269,6 +284,10 @@ final class FileOperations {
             int flags,
             boolean killSuidGid,
             boolean fromPageCache) {
+        boolean isSync() {
+            return (flags & (OpenFlags.SYNC | OpenFlags.DATA_SYNC)) != 0;
+        }
+
         boolean append() {
             return (flags & OpenFlags.APPEND) != 0 && !fromPageCache;
         }
@@ -307,9 +326,29 @@ final class FileOperations {
         return at;
     }
 
+    /**
+     * Completes a write whose bytes an earlier process has put into the buffer, and returns their
+     * offset.
+     */
+    long completeWrite(Call call, Write write, Fact.Written earlier) {
+        call.beforeWait(WaitRank.OTHER_MOUNT);
+        write.source.limit(write.source.position() + earlier.bytes());
+        syncIfAsked(call, write);
+        return earlier.offset();
+    }
+
+    private void syncIfAsked(Call call, Write write) {
+        if (write.isSync()) {
+            fsync(
+                    call,
+                    write.inode,
+                    write.handle,
+                    (write.flags & OpenFlags.SYNC) != OpenFlags.SYNC);
+        }
+    }
+
     private long writeAsGiven(Call call, Write write) {
-        boolean sync = (write.flags & (OpenFlags.SYNC | OpenFlags.DATA_SYNC)) != 0;
-        if (sync) {
+        if (write.isSync()) {
             call.beforeWait(WaitRank.SERVER);
         }
         if (write.fromPageCache) {
@@ -318,13 +357,7 @@ final class FileOperations {
         }
         FileState uncached = write.fromPageCache ? null : stateOfDirect(write.handle);
         long at = uncached == null ? writeCached(call, write) : writeDirect(call, uncached, write);
-        if (sync) {
-            fsync(
-                    call,
-                    write.inode,
-                    write.handle,
-                    (write.flags & OpenFlags.SYNC) != OpenFlags.SYNC);
-        }
+        syncIfAsked(call, write);
         return at;
     }
 
@@ -392,7 +425,16 @@ final class FileOperations {
      */
     private InodeUse useLease(Call call, Write write, LeaseOptions options) {
         try {
-            return access.use(call, write.inode, LeaseMode.WRITE, true, options);
+            // Sectors that may have reached a node must keep their timestamps (R6).
+            boolean mayBeSent =
+                    options.acceptsDirect()
+                            && !Receipt.current().earlier(Fact.Stamped.class).isEmpty();
+            return access.use(
+                    call,
+                    write.inode,
+                    mayBeSent ? LeaseMode.DIRECT : LeaseMode.WRITE,
+                    !mayBeSent,
+                    options);
         } catch (FsException e) {
             call.job().requireRunning(); // A conflict may have cancelled the creation of the file.
             throw e;
@@ -585,7 +627,8 @@ final class FileOperations {
         }
 
         writeBacks.beforeWrite(call, state);
-        long end = at + source.remaining();
+        int bytes = source.remaining();
+        long end = at + bytes;
         if (end > size && file.trimBound() > size) {
             call.beforeWait(WaitRank.SERVER);
             trimBeyond(state.inode, file);
@@ -601,7 +644,7 @@ final class FileOperations {
             throw e;
         }
         checkStillOwned(state, file);
-        file.onWrite(end, clock.wallNs(), killSuidGid);
+        file.completeWrite(at, bytes, clock.wallNs(), killSuidGid);
         writeBacks.note(state.inode);
     }
 
@@ -660,7 +703,7 @@ final class FileOperations {
         closed.onSync(call, inode);
         // The file's directory entries may depend on commands that are newer than the file.
         writer.sync();
-        writers.forgetIfSaved(inode);
+
         // The job may have been stopped while this call waited.
         call.job().requireRunning();
     }

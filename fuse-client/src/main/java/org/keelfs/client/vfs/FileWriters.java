@@ -4,26 +4,29 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.IntFunction;
 import java.util.function.Predicate;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.Job;
-import org.keelfs.client.cache.MetadataCache;
-import org.keelfs.client.cache.MetadataCache.LastSeen;
 import org.keelfs.client.data.FileData;
 import org.keelfs.client.inode.FileState;
 import org.keelfs.client.inode.FileStates;
 import org.keelfs.client.inode.InodeAccess;
 import org.keelfs.client.inode.OwnedFile;
 import org.keelfs.client.namespace.NamespaceWriter;
+import org.keelfs.client.restart.Fact;
 import org.keelfs.client.restart.Fact.UnsavedWrite;
 import org.keelfs.client.restart.MountRecord;
+import org.keelfs.client.restart.MountRecord.Cell;
+import org.keelfs.client.restart.MountRecord.Facts;
+import org.keelfs.client.restart.Receipt;
 import org.keelfs.model.InodeId;
 
 /**
  * Tracks which jobs have written to files that are not saved yet, and when. This determines which
  * files must be stored before an unlock, and which must be discarded when a job has lost a lock or
- * a command. The {@link MountRecord} gets each writing thread, so that a successor can tell it of a
- * loss. A file's entry is changed only under the file's lock, and is read without it.
+ * a command. The {@link MountRecord} has the same for a successor. A file's entry is changed only
+ * under the file's lock, and is read without it.
  */
 final class FileWriters {
     /**
@@ -40,7 +43,7 @@ final class FileWriters {
      * @param firstNs the {@link System#nanoTime} of the first write
      * @param lastNs the time of the last write
      */
-    record Writes(Job job, int thread, long firstNs, long lastNs) {}
+    record Writes(Job job, int thread, long firstNs, long lastNs, Cell recorded) {}
 
     private final FileData data;
     private final FileStates states;
@@ -50,20 +53,14 @@ final class FileWriters {
     /** The lists are not changed after they are put here. The latest writer comes last. */
     private final Map<InodeId, List<Writes>> byFile = new ConcurrentHashMap<>();
 
-    private final MetadataCache cache;
     private final MountRecord record;
-
-    /** What the {@link #record} has of each file. */
-    private final Map<InodeId, List<UnsavedWrite>> recorded = new ConcurrentHashMap<>();
 
     FileWriters(
             FileData data,
             FileStates states,
             InodeAccess access,
             NamespaceWriter writer,
-            MetadataCache cache,
             MountRecord record) {
-        this.cache = cache;
         this.record = record;
         this.data = data;
         this.states = states;
@@ -79,6 +76,7 @@ final class FileWriters {
      */
     void beforeWrite(Call call, FileState state) {
         writer.awaitRemovals(call, state.inode);
+        Receipt.current().add(Fact.Begun::new);
         // A caller without a job is tracked only beside others, whose times would hide its write.
         boolean hasJob = !call.job().equals(Job.NONE);
         if (!hasJob && !byFile.containsKey(state.inode)) {
@@ -89,43 +87,55 @@ final class FileWriters {
         long firstNs = call.pid() == 0 && hasJob ? state.pages.storedUntilNs() : nowNs;
         List<Writes> next = new ArrayList<>(1);
         boolean wasSaved = isSaved(state);
-        if (hasJob && record.isKept()) {
-            addToRecord(call, state.inode, wasSaved);
-        }
-        for (Writes earlier : wasSaved ? List.<Writes>of() : of(state.inode)) {
+        Cell cell = null;
+        for (Writes earlier : of(state.inode)) {
             if (earlier.job.equals(call.job())) {
-                firstNs = earlier.firstNs - firstNs < 0 ? earlier.firstNs : firstNs;
+                firstNs = !wasSaved && earlier.firstNs - firstNs < 0 ? earlier.firstNs : firstNs;
+                cell = earlier.recorded;
+            } else if (wasSaved) {
+                earlier.recorded.clear();
             } else {
                 next.add(earlier);
             }
         }
         if (next.size() == WRITERS_MAX) {
-            next.removeFirst();
+            next.removeFirst().recorded.clear();
         }
-        next.add(new Writes(call.job(), call.pid(), firstNs, nowNs));
-        byFile.put(state.inode, next);
+        add(
+                state.inode,
+                next,
+                new Writes(
+                        call.job(),
+                        call.pid(),
+                        firstNs,
+                        nowNs,
+                        cell == null ? record.cell() : cell));
         // Stopping a job sets the flag first and then reads this table, so at least one side sees
         // the other.
         call.job().requireRunning();
     }
 
-    private void addToRecord(Call call, InodeId inode, boolean wasSaved) {
-        List<UnsavedWrite> writes = recorded.computeIfAbsent(inode, _ -> new ArrayList<>(1));
-        if (wasSaved) {
-            writes.forEach(record::remove);
-            writes.clear();
-        }
-        for (UnsavedWrite write : writes) {
-            if (write.thread() == call.pid()) {
-                return;
-            }
-        }
-        long parent = cache.lastSeen(inode) instanceof LastSeen seen ? seen.parent().value() : 0;
-        writes.add(new UnsavedWrite(inode, parent, call.job().id(), call.pid()));
-        record.add(writes.getLast());
-        if (writes.size() > WRITERS_MAX) {
-            record.remove(writes.removeFirst());
-        }
+    private void add(InodeId inode, List<Writes> others, Writes last) {
+        last.recorded.set(
+                new UnsavedWrite(inode, last.job.id(), last.thread, last.firstNs, last.lastNs));
+        others.add(last);
+        byFile.put(inode, others);
+    }
+
+    /** Takes over the writers of the previous process, before any call can write. */
+    void inherit(Facts facts, IntFunction<Job> jobOf) {
+        facts.of(UnsavedWrite.class)
+                .forEach(
+                        write ->
+                                add(
+                                        write.inode(),
+                                        new ArrayList<>(of(write.inode())),
+                                        new Writes(
+                                                jobOf.apply(write.job()),
+                                                write.thread(),
+                                                write.firstNs(),
+                                                write.lastNs(),
+                                                record.cell())));
     }
 
     private boolean isSaved(FileState state) {
@@ -161,15 +171,13 @@ final class FileWriters {
         byFile.keySet().forEach(this::forgetIfSaved);
     }
 
-    /** Forgets a file if it is saved, so that a crash reports no loss of it. Never waits. */
-    void forgetIfSaved(InodeId inode) {
+    /** Forgets a file if it is saved. Never waits. */
+    private void forgetIfSaved(InodeId inode) {
         boolean mayBeSaved = byFile.containsKey(inode) && !data.isDirty(inode);
         try (FileState state = mayBeSaved ? access.tryLock(inode) : null) {
             if (state != null && isSaved(state)) {
+                of(inode).forEach(writes -> writes.recorded.clear());
                 byFile.remove(inode);
-                if (recorded.remove(inode) instanceof List<UnsavedWrite> writes) {
-                    writes.forEach(record::remove);
-                }
             }
         }
     }

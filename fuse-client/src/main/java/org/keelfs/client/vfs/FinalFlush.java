@@ -5,6 +5,11 @@ import java.util.Collection;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Executor;
+import java.util.stream.Gatherers;
+import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
@@ -38,9 +43,13 @@ public final class FinalFlush {
 
     private final FileWriters writers;
     private final ClosedFiles closed;
+    private final Executor waiters;
+    private final Deadlines deadlines;
 
     FinalFlush(VfsParts parts, WriteBacks writeBacks, DirectOperations direct, KernelCache kernel) {
         this.closed = parts.closed();
+        this.waiters = parts.waiters();
+        this.deadlines = parts.leases().deadlines();
         this.direct = direct;
         this.writer = parts.writer();
         this.data = parts.data();
@@ -75,10 +84,31 @@ public final class FinalFlush {
         flush(data.dirtyInodes(), states.all().stream().map(state -> state.inode).toList());
     }
 
-    private void flush(List<InodeId> dirty, Collection<InodeId> owned) {
-        List<FsException> failures = new ArrayList<>();
-        for (InodeId inode : dirty) {
-            flush(inode, () -> writeBacks.store(inode), failures);
+    /**
+     * Flushes the files side by side, because each would otherwise wait for what was written during
+     * the others.
+     */
+    private void flush(List<InodeId> dirty, Collection<InodeId> changed) {
+        List<FsException> failures = new CopyOnWriteArrayList<>();
+        Set<InodeId> owned = new LinkedHashSet<>(changed);
+        for (List<InodeId> some :
+                dirty.stream().gather(Gatherers.windowFixed(TOGETHER_MAX)).toList()) {
+            List<CompletableFuture<?>> flushes = new ArrayList<>(List.of(data.flushTogether(some)));
+            for (InodeId inode : some) {
+                boolean isBusy =
+                        states.ifPresent(inode) instanceof FileState state
+                                && state.handles.isOpenForWriting();
+                Runnable step =
+                        isBusy && owned.remove(inode)
+                                ? () -> writeBacks.storeAndSend(inode)
+                                : () -> writeBacks.store(inode);
+                flushes.add(
+                        CompletableFuture.runAsync(() -> flush(inode, step, failures), waiters));
+            }
+            for (CompletableFuture<?> flush : flushes) {
+                deadlines.awaitEnd(flush, "write-back");
+                var _ = flush.join();
+            }
         }
         writeBacks.sendFlushed(owned);
         for (InodeId inode : owned) {
@@ -146,13 +176,6 @@ public final class FinalFlush {
                                         || (state.ownedOrNull() instanceof OwnedFile file
                                                 && file.needsConfirmation()))
                 .forEach(state -> changed.add(state.inode));
-        for (int from = 0; from < dirty.size(); from += TOGETHER_MAX) {
-            var _ =
-                    data.flushTogether(
-                                    dirty.subList(
-                                            from, Math.min(dirty.size(), from + TOGETHER_MAX)))
-                            .join();
-        }
         flush(dirty, changed);
     }
 

@@ -4,10 +4,8 @@ import java.util.Collection;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
-import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Printable;
@@ -242,29 +240,31 @@ final class LostChanges implements ReplayTarget {
     }
 
     /**
-     * Drops the pages of a file that was open when the previous process crashed. Modified pages are
-     * written back if they are {@link KernelPages#areInherited}. Otherwise the caller has begun
-     * {@link FileState#beginStalePages}, and fsync(2) reports them. Never waits.
+     * Drops the pages of a file that was open when the previous process ended, because nobody knows
+     * whether it is mapped. Modified pages are written back. Never waits.
+     *
+     * @param areStale whether the caller has begun {@link FileState#beginStalePages}, so that they
+     *     are lost instead
      */
-    CompletableFuture<Void> dropInheritedPages(FileState state, Consumer<InodeId> onLost) {
+    void dropInheritedPages(FileState state, boolean areStale) {
         int errorsBefore = state.errors.count();
-        return CompletableFuture.runAsync(
+        kernel.blocking.execute(
                 () -> {
                     try {
-                        kernel.cache.invalidateData(state.inode, 0, 0);
-                    } finally {
-                        if (!state.pages.areInherited) {
-                            state.endStalePages();
+                        if (areStale) {
+                            invalidateStalePages(state, errorsBefore);
+                        } else {
+                            kernel.cache.invalidateData(state.inode, 0, 0);
                         }
+                    } finally {
                         state.pages.areInherited = false;
                     }
-                    if (state.errors.count() > errorsBefore) {
-                        onLost.accept(state.inode);
-                    }
-                    // Until now, the kernel would have kept these pages through another crash.
-                    var _ = parts.data().flushTogether(List.of(state.inode));
-                },
-                kernel.blocking);
+                });
+    }
+
+    /** Drops the kernel's pages of a file without a lease. Never waits. */
+    void dropPages(InodeId inode) {
+        kernel.blocking.execute(() -> kernel.cache.invalidateData(inode, 0, 0));
     }
 
     /** Whether this is a regular file whose WRITE lease the mount holds. */
@@ -292,15 +292,25 @@ final class LostChanges implements ReplayTarget {
      * @param whole see {@link LostFiles#keep}
      */
     void loseLease(InodeId inode, boolean whole) {
-        boolean wasOwned = isOwnedFile(inode);
+        // A successor must not find the lease gone, and take the pages for valid.
+        FileState mapped =
+                parts.states().ifPresent(inode) instanceof FileState file
+                                && isOwnedFile(inode)
+                                && file.mayHaveDirtyPages()
+                        ? file
+                        : null;
+        if (mapped != null) {
+            mapped.beginStalePages();
+        }
         parts.leases().onBroken(inode);
         if (recalls.onBroken(inode, whole)) {
             onConflict(inode, "its unsynced contents are not written");
             onDataLost(inode);
         }
         FileState state = parts.states().ifPresent(inode);
-        if (state != null && wasOwned && state.mayHaveDirtyPages()) {
-            dropStalePages(state);
+        if (mapped != null) {
+            dropStalePages(mapped);
+            mapped.endStalePages();
         } else {
             kernel.notifier.execute(() -> kernel.cache.invalidateData(inode, 0, 0));
         }
@@ -349,6 +359,10 @@ final class LostChanges implements ReplayTarget {
         } catch (FsException e) {
             LOG.debug("{} is open without a pin: {}", inode, e.getMessage());
         }
+    }
+
+    Conflicts conflicts() {
+        return recalls.conflicts;
     }
 
     /** Reports a loss in the log and to {@code keelfs status}. */

@@ -1,7 +1,9 @@
 package org.keelfs.client.vfs;
 
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -32,6 +34,7 @@ public final class LostFiles {
 
     private final MetadataCache cache;
     private final FileData data;
+    private final Map<InodeId, Attributes> expected = new HashMap<>();
     private final BlockingQueue<LostFile> waiting = new LinkedBlockingQueue<>();
 
     /** Remaining capacity in sectors. It is zero for a client without lost+found. */
@@ -54,6 +57,18 @@ public final class LostFiles {
         this.data = data;
     }
 
+    /** Gives the last known attributes of a file whose data comes from the spool. */
+    public synchronized void expect(Attributes file) {
+        expected.put(file.inode(), file);
+    }
+
+    /** Removes the files that are waiting, and returns them. */
+    public List<LostFile> takeAll() {
+        List<LostFile> all = new ArrayList<>();
+        waiting.drainTo(all);
+        return all;
+    }
+
     /** Keeps copies from now on. Called once. */
     public void begin() {
         headroom.set(SECTORS_MAX);
@@ -67,7 +82,7 @@ public final class LostFiles {
      */
     synchronized void keep(InodeId inode, long size, boolean whole) {
         CachedInode cached = cache.inode(inode);
-        Attributes known = cached == null ? null : cached.attributes();
+        Attributes known = cached == null ? expected.get(inode) : cached.attributes();
         if (known != null && known.linkCount() == 0) {
             return;
         }

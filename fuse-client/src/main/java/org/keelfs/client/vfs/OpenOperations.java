@@ -95,7 +95,8 @@ final class OpenOperations {
         return open(call, inode, flags);
     }
 
-    Opened open(Call call, InodeId inode, int flags) {
+    Opened open(Call call, InodeId inode, int asked) {
+        int flags = ResentChanges.flagsLeft(asked);
         boolean truncates = (flags & OpenFlags.TRUNCATE) != 0;
         boolean writes = OpenFlags.writes(flags) || truncates;
         if (truncates) {

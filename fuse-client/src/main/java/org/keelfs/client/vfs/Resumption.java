@@ -6,6 +6,7 @@ import java.util.Set;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.keelfs.client.inode.FileState;
+import org.keelfs.client.inode.WriteBacks;
 import org.keelfs.client.lease.LeaseReturns;
 import org.keelfs.client.lock.LockedInodes;
 import org.keelfs.client.meta.RestartedServer;
@@ -20,7 +21,12 @@ import org.keelfs.namespace.WriteBackCommand;
  * changed during the suspension, and passes the conflicts to {@link LostChanges}. Applications are
  * blocked until it finishes and may hold the locks of their files, so no step takes such a lock.
  */
-record Resumption(VfsParts parts, LeaseReturns returns, LockedInodes locks, LostChanges lost) {
+record Resumption(
+        VfsParts parts,
+        LeaseReturns returns,
+        LockedInodes locks,
+        LostChanges lost,
+        WriteBacks writeBacks) {
     /**
      * Runs the resumption. Returns early if the server has changed, in which case the next attempt
      * starts from the beginning.

@@ -54,6 +54,8 @@ import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.client.pack.PackedFiles;
 import org.keelfs.client.quota.MountQuotas;
 import org.keelfs.client.quota.PendingUsage;
+import org.keelfs.client.restart.Fact;
+import org.keelfs.client.restart.Receipt;
 import org.keelfs.client.vfs.LostChanges.KernelAccess;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.FileSize;
@@ -114,6 +116,8 @@ public final class Vfs implements FileSystem {
     private final Resumption resumption;
     private final Jobs jobs;
     private final FileWriters writers;
+    private final ResentChanges resent;
+    private final NamespaceClient meta;
 
     /**
      * @param session an open session
@@ -134,7 +138,7 @@ public final class Vfs implements FileSystem {
         this.notifier = notifier;
         this.root = new InodeId(session.volume().getRoot());
         this.kernel = new RootedKernelCache(kernelCache, root);
-        var meta = new NamespaceClient(session, writer::drain, writer::awaitDecided);
+        this.meta = new NamespaceClient(session, writer::drain, writer::awaitDecided);
         this.kernelNames = kernelNames(session, leases, cache, kernel);
         this.lookups = new LatestLookups(kernel);
         this.moved = new MovedFiles(lookups, kernel);
@@ -154,7 +158,7 @@ public final class Vfs implements FileSystem {
         var usage = new PendingUsage(writer, data, states, writeBacks, unlinkGrace);
         this.quotas = new MountQuotas(session, reader, usage, cache::path);
         this.jobs = options.jobs();
-        this.writers = new FileWriters(data, states, access, writer, cache, options.record());
+        this.writers = new FileWriters(data, states, access, writer, options.record());
         VfsParts parts = parts(pins, session::execute);
         this.accessTimes =
                 new AccessTimes(access, clock, options.atimePolicy(), handles, reader, writeBacks);
@@ -172,6 +176,7 @@ public final class Vfs implements FileSystem {
                 new DirectoryPrefetcher(
                         leases, cache, data, states, reader, directories, session::execute);
         this.opens = openOperations(parts);
+        this.resent = new ResentChanges(reader, handles, opens, jobs);
 
         this.closes =
                 new CloseOperations(
@@ -216,7 +221,7 @@ public final class Vfs implements FileSystem {
         var lost = new LostChanges(parts, jobs, handles, lockedInodes, recalls, caches);
         jobs.beforeStopEnds(lost::dropMappedPages);
         lockedInodes.connect(new ChangesUnderLocks(parts, writeBacks, locks.pages, jobs, lost));
-        return new Resumption(parts, leaseReturns, lockedInodes, lost);
+        return new Resumption(parts, leaseReturns, lockedInodes, lost, writeBacks);
     }
 
     private static KernelNames kernelNames(
@@ -227,7 +232,8 @@ public final class Vfs implements FileSystem {
                                 ? leases.coveredNs(directory)
                                 : 0,
                 session::execute,
-                kernel);
+                kernel,
+                session.record());
     }
 
     /**
@@ -252,6 +258,7 @@ public final class Vfs implements FileSystem {
 
     /** Resumes the session that this server has suspended. Blocks. */
     public void resume(RestartedServer server) {
+
         writer.names().clear();
         resumption.run(server);
         server.provisionalPins().forEach(unlinkGrace::onPinSent);
@@ -310,20 +317,36 @@ public final class Vfs implements FileSystem {
         return new FinalFlush(resumption.parts(), writeBacks, files.direct, kernel);
     }
 
-    /** Returns the steps with which this process prepares for a planned restart. */
-    public Departure departure() {
-        return new Departure(
-                resumption.parts(),
-                finalFlush(),
-                kernelNames,
-                leaseReturns,
-                unlinkGrace,
-                conflicts());
-    }
-
     /** Returns the steps with which this process takes over from the previous one. */
     public Inheritance inheritance() {
-        return new Inheritance(resumption, handles, jobs, unlinkGrace, openPins, conflicts());
+        return new Inheritance(
+                resumption, handles, jobs, unlinkGrace, kernelNames, files.direct, meta);
+    }
+
+    /** The last known attributes of a file, with the size that applications see, or null. */
+    public @Nullable Attributes lastKnown(InodeId inode) {
+        return cache.inode(inode) instanceof CachedInode known
+                ? reader.overlay(known.attributes())
+                : null;
+    }
+
+    /** The inodes that are open or have changes. */
+    public List<InodeId> inUse() {
+        return states.all().stream()
+                .filter(
+                        state ->
+                                state.handles.isOpen()
+                                        || state.hasPendingModification()
+                                        || state.errors.hasUnreported()
+                                        || data.isDirty(state.inode))
+                .map(state -> state.inode)
+                .toList();
+    }
+
+    /** Reports that changes which this host made to a file in an earlier mount are lost. */
+    public void onLostEarlier(InodeId inode) {
+        states.onLost(inode);
+        recalls.conflicts.add(inode);
     }
 
     /**
@@ -431,7 +454,9 @@ public final class Vfs implements FileSystem {
 
     private Entry make(
             Call call, InodeId parent, Name name, int mode, int rdev, byte @Nullable [] target) {
-        return out(names.make(jobs.admit(call), in(parent), name, mode, rdev, target));
+        return resent.entry(call) instanceof Entry made
+                ? made
+                : out(names.make(jobs.admit(call), in(parent), name, mode, rdev, target));
     }
 
     @Override
@@ -448,17 +473,23 @@ public final class Vfs implements FileSystem {
 
     @Override
     public Entry link(Call call, InodeId inode, InodeId newParent, Name newName) {
-        return out(names.link(jobs.admit(call), in(inode), in(newParent), newName));
+        return resent.entry(call) instanceof Entry linked
+                ? linked
+                : out(names.link(jobs.admit(call), in(inode), in(newParent), newName));
     }
 
     @Override
     public void unlink(Call call, InodeId parent, Name name) {
-        removals.remove(jobs.admit(call), in(parent), name, false);
+        if (!ResentChanges.hasTakenEffect()) {
+            removals.remove(jobs.admit(call), in(parent), name, false);
+        }
     }
 
     @Override
     public void removeDirectory(Call call, InodeId parent, Name name) {
-        removals.remove(jobs.admit(call), in(parent), name, true);
+        if (!ResentChanges.hasTakenEffect()) {
+            removals.remove(jobs.admit(call), in(parent), name, true);
+        }
     }
 
     @Override
@@ -471,7 +502,9 @@ public final class Vfs implements FileSystem {
             int flags) {
         InodeId from = in(oldParent);
         InodeId to = in(newParent);
-        removals.rename(jobs.admit(call), from, oldName, to, newName, flags);
+        if (!ResentChanges.hasTakenEffect()) {
+            removals.rename(jobs.admit(call), from, oldName, to, newName, flags);
+        }
         kernelNames.move(from, oldName, to, newName);
         if ((flags & RenameCommand.EXCHANGE) != 0) {
             kernelNames.move(to, newName, from, oldName);
@@ -527,7 +560,9 @@ public final class Vfs implements FileSystem {
     @Override
     public void setInodeFlags(Call call, InodeId inode, int flags) {
         ahead.beforeChange(call, in(inode));
-        attributes.setInodeFlags(jobs.admit(call), in(inode), flags);
+        if (!ResentChanges.hasTakenEffect()) {
+            attributes.setInodeFlags(jobs.admit(call), in(inode), flags);
+        }
     }
 
     @Override
@@ -548,13 +583,17 @@ public final class Vfs implements FileSystem {
     public void setXattr(
             Call call, InodeId inode, Name name, byte[] value, int flags, boolean killSgid) {
         ahead.beforeChange(call, in(inode));
-        xattrs.set(jobs.admit(call), in(inode), name, value, flags, killSgid);
+        if (!ResentChanges.hasTakenEffect()) {
+            xattrs.set(jobs.admit(call), in(inode), name, value, flags, killSgid);
+        }
     }
 
     @Override
     public void removeXattr(Call call, InodeId inode, Name name) {
         ahead.beforeChange(call, in(inode));
-        xattrs.remove(jobs.admit(call), in(inode), name);
+        if (!ResentChanges.hasTakenEffect()) {
+            xattrs.remove(jobs.admit(call), in(inode), name);
+        }
     }
 
     @Override
@@ -566,6 +605,9 @@ public final class Vfs implements FileSystem {
 
     @Override
     public Opened open(Call call, InodeId inode, int flags) {
+        if (handles.ofResentRequest() instanceof Opened earlier) {
+            return earlier;
+        }
         try {
             return opens.open(opening(call, flags), in(inode), flags);
         } catch (FsException e) {
@@ -585,12 +627,16 @@ public final class Vfs implements FileSystem {
 
     @Override
     public Created create(Call call, InodeId parent, Name name, int mode, int flags) {
-        return out(names.createOpen(jobs.admit(call), in(parent), name, mode, flags));
+        return resent.created(call, flags) instanceof Created earlier
+                ? earlier
+                : out(names.createOpen(jobs.admit(call), in(parent), name, mode, flags));
     }
 
     @Override
     public Created createUnnamed(Call call, InodeId parent, int mode, int flags) {
-        return names.createUnnamed(jobs.admit(call), in(parent), mode, flags);
+        return resent.created(call, flags) instanceof Created earlier
+                ? earlier
+                : names.createUnnamed(jobs.admit(call), in(parent), mode, flags);
     }
 
     @Override
@@ -630,19 +676,18 @@ public final class Vfs implements FileSystem {
             source.limit(source.position() + (int) headroom);
         }
         int start = source.position();
+        var write =
+                new FileOperations.Write(
+                        in(inode), handle, offset, source, flags, killSuidGid, fromPageCache);
+        List<Fact.Written> earlier = Receipt.current().earlier(Fact.Written.class);
         long at =
-                files.write(
-                        fromPageCache
-                                ? resumption.lost().ofMappedPage(call, in(inode), handle)
-                                : jobs.admit(call),
-                        new FileOperations.Write(
-                                in(inode),
-                                handle,
-                                offset,
-                                source,
-                                flags,
-                                killSuidGid,
-                                fromPageCache));
+                earlier.isEmpty()
+                        ? files.write(
+                                fromPageCache
+                                        ? resumption.lost().ofMappedPage(call, in(inode), handle)
+                                        : jobs.admit(call),
+                                write)
+                        : files.completeWrite(jobs.identify(call), write, earlier.getFirst());
         int count = source.limit() - start;
         if (at != offset && count > 0) {
             onMovedAppend(call, inode, handle);
@@ -743,7 +788,9 @@ public final class Vfs implements FileSystem {
     @Override
     public Opened openDirectory(Call call, InodeId inode, int flags) {
 
-        return directories.open(call, in(inode));
+        return handles.ofResentRequest() instanceof Opened earlier
+                ? earlier
+                : directories.open(call, in(inode));
     }
 
     @Override

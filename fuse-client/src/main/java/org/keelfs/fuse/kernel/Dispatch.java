@@ -16,9 +16,7 @@ import org.keelfs.client.api.Created;
 import org.keelfs.client.api.Entry;
 import org.keelfs.client.api.FileLock;
 import org.keelfs.client.api.FileSystem;
-import org.keelfs.client.api.OpenFlags;
 import org.keelfs.client.lease.KernelCache;
-import org.keelfs.fuse.kernel.protocol.FuseStructs;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.AccessIn;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.BatchForgetIn;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.CopyFileRange;
@@ -195,8 +193,8 @@ final class Dispatch {
         }
     }
 
-    /** Whether a request changes a file or a directory, so that it must not run twice. */
-    static boolean isChange(Exchange x) {
+    /** Whether a request changes or opens something, so that it must not run twice. */
+    static boolean leavesTraces(Exchange x) {
         return switch (x.opcode()) {
             case Opcode.SETATTR,
                     Opcode.SYMLINK,
@@ -213,12 +211,12 @@ final class Dispatch {
                     Opcode.REMOVEXATTR,
                     Opcode.FALLOCATE,
                     Opcode.COPY_FILE_RANGE,
-                    Opcode.COPY_FILE_RANGE_64 ->
+                    Opcode.COPY_FILE_RANGE_64,
+                    Opcode.WRITE,
+                    Opcode.OPEN,
+                    Opcode.OPENDIR,
+                    Opcode.IOCTL ->
                     true;
-            // A mapped page may be written twice, and an error would lose it.
-            case Opcode.WRITE -> !has(x.intAt(WriteIn.WRITE_FLAGS), WriteIn.WRITE_CACHE);
-            case Opcode.OPEN -> has(x.intAt(OpenIn.FLAGS), OpenFlags.TRUNCATE);
-            case Opcode.IOCTL -> x.intAt(FuseStructs.Ioctl.IN_BYTES) > 0;
             default -> false;
         };
     }

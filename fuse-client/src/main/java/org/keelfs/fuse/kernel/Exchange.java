@@ -125,9 +125,9 @@ final class Exchange {
         return unique;
     }
 
-    /** Whether an earlier process has already read this request (FUSE_UNIQUE_RESEND). */
-    boolean isResent() {
-        return unique < 0;
+    /** The number of the request without FUSE_UNIQUE_RESEND, which is the same for each process. */
+    long request() {
+        return unique & Long.MAX_VALUE;
     }
 
     InodeId inode() {

@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
@@ -18,7 +19,7 @@ import org.keelfs.base.Plural;
 import org.keelfs.client.activity.Activity;
 import org.keelfs.client.activity.Inspector;
 import org.keelfs.client.api.FileSystem;
-import org.keelfs.client.api.RequestGate;
+import org.keelfs.client.api.RequestScope;
 import org.keelfs.client.api.SystemCall;
 import org.keelfs.client.lease.KernelCache;
 import org.keelfs.fuse.kernel.protocol.Opcode;
@@ -53,7 +54,7 @@ public final class KernelMount extends MountLife {
                             Thread.ofPlatform().daemon().name("fuse-notify-", 0).factory()),
                     threads(Notifier.NAME_THREADS, "fuse-names-"),
                     requests);
-    private final RequestGate gate = new RequestGate();
+    private final List<Reader> running = new CopyOnWriteArrayList<>();
     private final int readers;
     private final List<Device> devices = new ArrayList<>();
     private final AtomicInteger readersLeft = new AtomicInteger();
@@ -62,7 +63,7 @@ public final class KernelMount extends MountLife {
                     Thread.ofPlatform().daemon().name("fuse-watch").factory());
 
     private volatile @Nullable KernelConnection connection;
-    private volatile boolean refusesResentChanges;
+    private volatile RequestScope scope = RequestScope.NONE;
 
     private KernelMount(Path dir, MountOptions options, int readers, List<Integer> descriptors) {
         super(dir);
@@ -143,9 +144,17 @@ public final class KernelMount extends MountLife {
         return activity;
     }
 
-    /** The gate that all requests of the kernel pass. */
-    public RequestGate gate() {
-        return gate;
+    /** Sets the scope in which changes run. Call it before {@link #start}. */
+    public void serveIn(RequestScope requests) {
+        scope = requests;
+    }
+
+    /**
+     * Whether a reader waits for a request, or has read one since the last call, or none has
+     * started. Requests that wait for servers leave a reader free.
+     */
+    public boolean readsRequests() {
+        return running.isEmpty() || running.stream().filter(Reader::takeProgress).count() > 0;
     }
 
     /**
@@ -163,12 +172,8 @@ public final class KernelMount extends MountLife {
     /**
      * Has the kernel queue all requests again that the previous process has read but not answered.
      * Call it after that process has stopped reading, and before {@link #start}.
-     *
-     * @param mayHaveRun whether that process may have carried out some of them. Those that change
-     *     something then fail with EIO, so that nothing is applied twice.
      */
-    public void takeBackRequests(boolean mayHaveRun) {
-        refusesResentChanges = mayHaveRun;
+    public void takeBackRequests() {
         notifier.resendRequests();
     }
 
@@ -278,18 +283,14 @@ public final class KernelMount extends MountLife {
                         requests,
                         activity,
                         waiters,
-                        gate,
+                        scope,
                         options.movedBytesMax(),
                         readers);
-        if (refusesResentChanges) {
-            serving.refuseResentChanges();
-        }
+
         readersLeft.set(readers);
         for (int i = 0; i < readers; i++) {
-            Thread.ofPlatform()
-                    .daemon()
-                    .name(READER_NAME + i)
-                    .start(new Reader(devices.get(i), serving, this::onReaderEnd));
+            running.add(new Reader(devices.get(i), serving, this::onReaderEnd));
+            Thread.ofPlatform().daemon().name(READER_NAME + i).start(running.getLast());
         }
     }
 

@@ -1,5 +1,6 @@
 package org.keelfs.fuse.kernel;
 
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.keelfs.base.Errno;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -14,6 +15,8 @@ final class Reader implements Runnable {
     private final Exchange exchange;
     private final Serving serving;
     private final Runnable onEnd;
+    private volatile boolean isServing;
+    private final AtomicBoolean hasRead = new AtomicBoolean();
 
     Reader(Device device, Serving serving, Runnable onEnd) {
         this.exchange =
@@ -29,11 +32,19 @@ final class Reader implements Runnable {
     public void run() {
         try {
             while (readOne()) {
+                isServing = true;
+                hasRead.lazySet(true);
                 serving.serveOnReader(exchange);
+                isServing = false;
             }
         } finally {
             onEnd.run();
         }
+    }
+
+    /** Whether this reader is free, or has read a request since the last call. */
+    boolean takeProgress() {
+        return hasRead.getAndSet(false) || !isServing;
     }
 
     /** Returns false when no more requests will come. */

@@ -137,11 +137,6 @@ final class Requests {
             };
         }
 
-        /** Whether a signal has ended the wait of this request. */
-        boolean isInterrupted() {
-            return interruptedNs != null;
-        }
-
         private synchronized void interrupt() {
             if (!done) {
                 interruptedNs =

@@ -8,7 +8,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.Invariant;
 import org.keelfs.client.activity.Activity;
 import org.keelfs.client.api.Call;
-import org.keelfs.client.api.RequestGate;
+import org.keelfs.client.api.RequestScope;
 import org.keelfs.client.api.WouldBlock;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.InterruptIn;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.WriteIn;
@@ -20,7 +20,7 @@ import org.slf4j.LoggerFactory;
  * Decides on which thread a request runs. Each request is first tried without blocking on the
  * reader thread that read it. If it has to wait, it does so on that reader while enough others
  * remain free, and otherwise moves to a virtual thread. This class also converts failures to errno
- * values, and passes each request through the {@link RequestGate}. Thread-safe.
+ * values, and runs each change in the {@link RequestScope}. Thread-safe.
  */
 final class Serving {
     /**
@@ -54,7 +54,7 @@ final class Serving {
     private final Requests requests;
     private final Activity activity;
     private final Executor waiters;
-    private final RequestGate gate;
+    private final RequestScope scope;
     private final NativeBufferPool smallReplies =
             new NativeBufferPool(Exchange.BODY_AT + SMALL_REPLY, SMALL_REPLIES_MAX);
     private final NativeBufferPool largeReplies;
@@ -63,8 +63,6 @@ final class Serving {
 
     /** Number of readers that keep reading requests while others block. */
     private final int readersMin;
-
-    private volatile boolean refusesResentChanges;
 
     /**
      * @param waiters starts a virtual thread for each task
@@ -76,10 +74,10 @@ final class Serving {
             Requests requests,
             Activity activity,
             Executor waiters,
-            RequestGate gate,
+            RequestScope scope,
             long movedBytesMax,
             int readers) {
-        this.gate = gate;
+        this.scope = scope;
         this.dispatch = dispatch;
         this.requests = requests;
         this.activity = activity;
@@ -92,23 +90,12 @@ final class Serving {
         this.readersMin = Math.max(1, readers / 2);
     }
 
-    /** Makes changes fail that a crashed process has read, because it may have applied them. */
-    void refuseResentChanges() {
-        refusesResentChanges = true;
-    }
-
     /** Serves a request on a reader. Afterwards the exchange is free for the next request. */
     void serveOnReader(Exchange x) {
         if (x.opcode() == Opcode.INTERRUPT) {
             requests.interrupt(x.longAt(InterruptIn.UNIQUE));
             return;
         }
-        if (x.isResent() && refusesResentChanges && Dispatch.isChange(x)) {
-            LOG.warn("{} was in progress during the crash; returned EIO", x);
-            x.replyError(Errno.EIO);
-            return;
-        }
-
         if (!tryServe(x)) {
             try {
                 move(x);
@@ -121,18 +108,17 @@ final class Serving {
 
     /** Serves a request unless it has to wait, and returns whether it did. */
     private boolean tryServe(Exchange x) {
-        // The kernel does not resend a request that needs no reply.
-        if (x.opcode() == Opcode.FORGET || x.opcode() == Opcode.BATCH_FORGET) {
-            return serve(x, false);
-        }
-        try (RequestGate.Pass pass = gate.tryEnter()) {
-            return pass != null
-                    && (x.opcode() == Opcode.WRITE ? serveWatched(x, false) : serve(x, false));
-        }
+        return x.opcode() == Opcode.WRITE ? serveWatched(x, false) : serve(x, false);
     }
 
     /** Serves a request and replies to it. Returns false if it has to wait but may not block. */
     private boolean serve(Exchange x, boolean mayBlock) {
+        return Dispatch.leavesTraces(x)
+                ? scope.serve(x.request(), () -> attempt(x, mayBlock))
+                : attempt(x, mayBlock);
+    }
+
+    private boolean attempt(Exchange x, boolean mayBlock) {
         try {
             int bytes = mayBlock ? dispatchWaiting(x) : dispatch.serve(x, false);
             beforeAnswer(x, null);
@@ -310,19 +296,9 @@ final class Serving {
      */
     private void serveLockWait(Exchange x) {
         Requests.Ticket ticket = requests.enter(x);
-        try (RequestGate.Pass pass = gate.enter()) {
-            serveLockWait(x, ticket, pass);
-        }
-    }
-
-    private void serveLockWait(Exchange x, Requests.Ticket ticket, RequestGate.Pass pass) {
         Errno errno = null;
         try {
-            pass.runLockWait(
-                    () ->
-                            Invariant.check(
-                                    dispatch.serve(x, true) == 0, "a reply to SETLKW with a body"),
-                    ticket::isInterrupted);
+            Invariant.check(dispatch.serve(x, true) == 0, "a reply to SETLKW with a body");
         } catch (Throwable e) {
             errno = failures.errno(x, e);
         } finally {
@@ -340,7 +316,7 @@ final class Serving {
 
     private void serveWaiting(Exchange x) {
         Requests.Ticket ticket = requests.enter(x);
-        try (RequestGate.Pass _ = gate.enter()) {
+        try {
             ScopedValue.where(Call.EARLY_ANSWER, x::replyError).run(() -> serveWatched(x, true));
         } finally {
             requests.leave(x, ticket);

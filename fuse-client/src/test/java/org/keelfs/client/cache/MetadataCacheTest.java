@@ -8,6 +8,7 @@ import java.util.Map;
 import java.util.Objects;
 import org.junit.jupiter.api.Test;
 import org.keelfs.client.cache.CachedDirectory.Child;
+import org.keelfs.client.restart.MountRecord;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
@@ -16,7 +17,7 @@ import org.keelfs.model.Name;
 final class MetadataCacheTest {
     private static final int PAGE = 500;
 
-    private final MetadataCache cache = new MetadataCache(1_000, 1_000);
+    private final MetadataCache cache = new MetadataCache(1_000, 1_000, MountRecord.NONE);
 
     /** As a listing does it, page by page. */
     private CachedDirectory list(InodeId inode, int pages) {
@@ -84,7 +85,7 @@ final class MetadataCacheTest {
 
     @Test
     void largeXattrsAndTargetsLeaveTheCacheAndAttributesStay() {
-        var big = new MetadataCache(100_000, 10);
+        var big = new MetadataCache(100_000, 10, MountRecord.NONE);
         var value = new byte[60_000];
         var target = new byte[4_000];
         int count = 30_000;

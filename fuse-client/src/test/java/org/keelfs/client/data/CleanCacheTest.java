@@ -7,12 +7,13 @@ import java.nio.ByteBuffer;
 import java.util.HashSet;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
+import org.keelfs.client.restart.MountRecord;
 import org.keelfs.model.InodeId;
 
 class CleanCacheTest {
     private static final int FILES = 100;
 
-    private final PagePool pool = new PagePool(256);
+    private final PagePool pool = new PagePool(256, MountRecord.NONE.pages());
     private final CleanCache cache = new CleanCache(pool);
 
     private FilePages written(long inode) {

@@ -8,11 +8,12 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.util.Arrays;
 import org.junit.jupiter.api.Test;
 import org.keelfs.base.InvariantViolation;
+import org.keelfs.client.restart.MountRecord;
 
 final class PagePoolTest {
     @Test
     void aFrameThatIsGivenBackTwiceIsNotHandedOutTwice() {
-        var pool = new PagePool(256);
+        var pool = new PagePool(256, MountRecord.NONE.pages());
         int[] frames = new int[256];
         assertTrue(pool.take(frames, 256));
         pool.give(frames, 0, 1);
@@ -24,7 +25,7 @@ final class PagePoolTest {
     /** Released memory reads as zeros. */
     @Test
     void aLowerLimitReleasesOnlyFreeFrames() {
-        var pool = new PagePool(256);
+        var pool = new PagePool(256, MountRecord.NONE.pages());
         int[] frames = new int[256];
         assertTrue(pool.take(frames, 256));
         Arrays.stream(frames).forEach(frame -> pool.slab(frame).put(PagePool.at(frame), (byte) 1));

@@ -6,6 +6,7 @@ import java.util.Random;
 import org.keelfs.client.quorum.ChunkIo;
 import org.keelfs.client.quorum.MemoryCluster;
 import org.keelfs.client.quorum.QuorumConfig;
+import org.keelfs.client.restart.MountRecord;
 import org.keelfs.crypto.MasterKey;
 import org.keelfs.crypto.VolumeKeys;
 
@@ -39,7 +40,8 @@ public final class TestMounts implements AutoCloseable {
                         master,
                         inode -> !inode.equals(cluster.lateFile) || cluster.lateFileKnown.isDone(),
                         cluster.workers,
-                        cluster.timer);
+                        cluster.timer,
+                        MountRecord.NONE.pages());
         clients.add(connected);
         mounts.add(data);
         return data;

@@ -18,6 +18,7 @@ import org.keelfs.client.pack.PackReader;
 import org.keelfs.client.quorum.ChunkIo;
 import org.keelfs.client.quorum.MemoryCluster;
 import org.keelfs.client.quorum.QuorumConfig;
+import org.keelfs.client.restart.MountRecord;
 import org.keelfs.crypto.MasterKey;
 import org.keelfs.crypto.SectorCipher;
 import org.keelfs.crypto.VolumeKeys;
@@ -30,7 +31,7 @@ class WriteBufferTest {
     private final MemoryCluster cluster = new MemoryCluster(1);
     private final ChunkIo clients =
             cluster.mount(new QuorumConfig(MemoryCluster.CHUNK_BYTES / 4096, 400, 200, 1_000));
-    private final PagePool pool = new PagePool(FRAMES);
+    private final PagePool pool = new PagePool(FRAMES, MountRecord.NONE.pages());
     private final Semaphore dirtyPermits = new Semaphore(ROOM);
 
     @AfterEach

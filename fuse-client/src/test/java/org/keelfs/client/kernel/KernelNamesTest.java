@@ -16,6 +16,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.WouldBlock;
 import org.keelfs.client.lease.KernelCache;
+import org.keelfs.client.restart.MountRecord;
 import org.keelfs.model.Caller;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
@@ -32,7 +33,11 @@ final class KernelNamesTest {
     private final ArrayDeque<Runnable> tasks = new ArrayDeque<>();
     private final Kernel kernel = new Kernel();
     private final KernelNames names =
-            new KernelNames(inode -> leased.contains(inode) ? TERM_NS : 0, tasks::add, kernel);
+            new KernelNames(
+                    inode -> leased.contains(inode) ? TERM_NS : 0,
+                    tasks::add,
+                    kernel,
+                    MountRecord.NONE);
 
     private static final class Kernel implements KernelCache {
         private final List<String> expired = new ArrayList<>();

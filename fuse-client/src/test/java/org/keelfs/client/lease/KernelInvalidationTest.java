@@ -9,6 +9,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.keelfs.client.restart.MountRecord;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.InodeId;
 import org.keelfs.wire.proto.MetadataProto.LeaseGrant;
@@ -17,7 +18,7 @@ import org.keelfs.wire.proto.MetadataProto.LeaseGrant;
 final class KernelInvalidationTest {
     private static final InodeId FILE = new InodeId(7);
 
-    private final LeaseEntry entry = new LeaseEntry();
+    private final LeaseEntry entry = new LeaseEntry(new InodeId(2), MountRecord.NONE);
     private final BusyKernel kernel = new BusyKernel();
 
     /** A mount with a handle of the file that is cached. */

@@ -9,6 +9,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import org.keelfs.base.Clock;
 import org.keelfs.base.TransferProgress;
+import org.keelfs.client.restart.MountRecord;
 import org.keelfs.rpc.RpcCaller;
 import org.keelfs.wire.proto.MetadataProto.Command;
 import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
@@ -36,7 +37,9 @@ public final class TestSession implements AutoCloseable {
             SessionListener listener,
             long timeoutMs,
             Clock clock) {
-        var config = new SessionConfig("v", new byte[16], timeoutMs, LEASE_MARGIN_MS, false);
+        var config =
+                new SessionConfig(
+                        "v", new byte[16], timeoutMs, LEASE_MARGIN_MS, false, MountRecord.NONE);
         session =
                 new MetadataSession(
                         config, listener, _ -> server, side, progress, clock, timer, threads);

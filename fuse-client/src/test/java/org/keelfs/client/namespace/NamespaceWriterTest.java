@@ -65,7 +65,7 @@ class NamespaceWriterTest {
     private static final long TIMEOUT_MS = 10_000;
 
     private final OneMountServer server = new OneMountServer();
-    private final MetadataCache cache = new MetadataCache(1_000, 1_000);
+    private final MetadataCache cache = new MetadataCache(1_000, 1_000, MountRecord.NONE);
     private final List<InodeId> lost = new ArrayList<>();
 
     /** The next SUBMIT stays on its way until this completes. */

@@ -19,6 +19,7 @@ import org.keelfs.client.cache.CachedDirectory;
 import org.keelfs.client.cache.CachedDirectory.Child;
 import org.keelfs.client.cache.CachedInode;
 import org.keelfs.client.cache.MetadataCache;
+import org.keelfs.client.restart.MountRecord;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.metadata.namespace.RootDirectory;
 import org.keelfs.metadata.tables.StoredTables;
@@ -88,7 +89,7 @@ final class WriterModel {
     final Tables shown = fresh();
     private final List<Done> answered = new ArrayList<>();
     private int atServer;
-    private final MetadataCache cache = new MetadataCache(100_000, 10_000);
+    private final MetadataCache cache = new MetadataCache(100_000, 10_000, MountRecord.NONE);
     private final Map<InodeId, LeaseMode> leases = new HashMap<>();
     private final CommandQueue<QueuedCommand> queue = new CommandQueue<>();
     private final LocalCommands local;
@@ -101,7 +102,15 @@ final class WriterModel {
         this.fault = fault;
         SessionRow session = server.session(MOUNT);
         assertTrue(session != null);
-        this.local = new LocalCommands(cache, this::covers, ROW, session, queue);
+        this.local =
+                new LocalCommands(
+                        cache,
+                        this::covers,
+                        ROW,
+                        session,
+                        queue,
+                        new RecordedQueue(queue, MountRecord.NONE),
+                        MountRecord.NONE);
     }
 
     private static Tables fresh() {

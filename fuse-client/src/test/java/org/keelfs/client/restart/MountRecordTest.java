@@ -3,134 +3,232 @@ package org.keelfs.client.restart;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.LongBuffer;
 import java.util.Arrays;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.LongStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.keelfs.base.Errno;
-import org.keelfs.lock.LockKind;
-import org.keelfs.lock.LockOwner;
-import org.keelfs.lock.RangeLock;
+import org.keelfs.base.FsException;
+import org.keelfs.client.restart.SharedPages.DirtyPage;
 import org.keelfs.model.InodeId;
-import org.keelfs.model.SessionId;
+import org.keelfs.model.Name;
 
 final class MountRecordTest {
-    private LongBuffer memory = LongBuffer.allocate(0);
+    /** The name "a": its length, and its bytes from the highest of a word on. */
+    private static final long A = 0x61L << 56;
+
+    /** The words of one fact of each kind. */
+    private static final long[][] LAYOUTS = {
+        {1, 21, 22, 23, 24, 25},
+        {2, 21, 22},
+        {3},
+        {4, 21, 22, 23, 1, 25, 26},
+        {5, 21, 22},
+        {6, 21, 22, 23, 1, 25, 26},
+        {7, 21},
+        {10, 21, 22, 23, 24, 25, 26},
+        {11, 21, 22},
+        {12, 21, 22},
+        {13, 21, 22},
+        {14, 21, 22, 23},
+        {15, 21, 22, 2, 24, 25, 26, 27},
+        {16, 21},
+        {17, 21, 22, 2, 24, 25, 26, 27},
+        {19, 21, 22, 23, 24, 1, 0},
+        {20, 21, 22, 23, 24, 25},
+        {21, 0},
+        {22, 21, 22, 23},
+        {23, 21, 22},
+        {24, 21, 22, 23, 24, 25},
+        {25, 21},
+        {26, 21, 2, 23},
+        {27, 21, 22, 23, 1},
+        {28, 21, 22, 23, 0},
+        {29, 21},
+        {30, 21, 22},
+        {31, 21, 0},
+        {32, 21},
+        {33, 21},
+        {34, 21, 1, A},
+        {35, 21},
+        {36, 0},
+        {37, 21},
+        {38, 21, 22, 23},
+        {39, 21, 1, 0},
+        {40, 21, 22},
+        {41, 21, 22, 23, 24, 25, 26},
+        {42, 21},
+    };
+
+    private final PrivateMemory memory = new PrivateMemory();
     private int wordsMax = Integer.MAX_VALUE;
 
     /** The record as a new process sees it. */
     private MountRecord next() {
         return new MountRecord(
-                wordsMin -> {
-                    if (wordsMin > wordsMax) {
-                        throw new IOException("no space");
+                new SharedMemory() {
+                    @Override
+                    public LongBuffer words(int wordsMin) throws IOException {
+                        if (wordsMin > wordsMax) {
+                            throw new IOException("no space");
+                        }
+                        return memory.words(wordsMin);
                     }
-                    if (wordsMin > memory.capacity()) {
-                        memory = LongBuffer.wrap(Arrays.copyOf(memory.array(), wordsMin));
+
+                    @Override
+                    public ByteBuffer slab(int index) {
+                        return memory.slab(index);
                     }
-                    return memory;
+
+                    @Override
+                    public boolean isFile() {
+                        return false;
+                    }
                 });
     }
 
-    private MountRecord taken() throws IOException {
+    private MountRecord serving() throws IOException {
         MountRecord record = next();
         var _ = record.take();
+        record.forgetInherited();
         return record;
+    }
+
+    /** What a successor would find if the process were killed now. */
+    private Set<Fact> afterKill() {
+        try {
+            var copy = new MountRecord(new PrivateMemory());
+            copy.load(memory.words(0).array().clone());
+            return new HashSet<>(copy.take().all());
+        } catch (IOException e) {
+            throw new AssertionError(e);
+        }
+    }
+
+    private static Stream<Class<?>> kinds(Class<?> type) {
+        return type.isSealed()
+                ? Arrays.stream(type.getPermittedSubclasses()).flatMap(MountRecordTest::kinds)
+                : Stream.of(type);
     }
 
     /** The next release reads these words, so they must not change. */
     @Test
     void eachKindKeepsItsLayout() {
-        var inode = new InodeId(22);
-        List<Fact> facts =
-                List.of(
-                        new Fact.ServingProcess(21, 22, 23, 24, 25, 26),
-                        new Fact.Identity(21, 22),
-                        new Fact.Exported(),
-                        new Fact.OpenHandle(21, inode, 23, true, 25, 26),
-                        new Fact.ListingEnd(21, 22),
-                        new Fact.HeldLock(
-                                21, 22, new LockOwner(new SessionId(23), LockKind.FLOCK, 25)),
-                        new Fact.LostLock(21),
-                        new Fact.UnsavedWrite(new InodeId(21), 22, 23, 24),
-                        new Fact.QueuedChange(21, inode, 23, 24),
-                        new Fact.WriteError(new InodeId(21), Errno.EINVAL, 23, 24, 25, 26),
-                        new Fact.KnownJob(21, 22),
-                        new Fact.StartedBy(21, 22),
-                        new Fact.JobStop(21, 22),
-                        new Fact.LostData(21, 22, new InodeId(23)),
-                        new Fact.LockedRange(
-                                new InodeId(21),
-                                new RangeLock(
-                                        new LockOwner(new SessionId(22), LockKind.POSIX, 24),
-                                        true,
-                                        25,
-                                        26,
-                                        27)),
-                        new Fact.StalePages(new InodeId(21)),
-                        new Fact.PendingLock(
-                                new InodeId(21),
-                                new RangeLock(
-                                        new LockOwner(new SessionId(22), LockKind.POSIX, 24),
-                                        true,
-                                        25,
-                                        26,
-                                        27)),
-                        new Fact.RecentLock(new InodeId(21), 22));
+        List<Fact> facts = Arrays.stream(LAYOUTS).flatMap(FactCodec::decode).toList();
         assertEquals(
-                Set.of(Fact.class.getPermittedSubclasses()),
+                kinds(Fact.class).collect(Collectors.toSet()),
                 facts.stream().map(Object::getClass).collect(Collectors.toSet()));
-        for (int i = 0; i < facts.size(); i++) {
-            Fact fact = facts.get(i);
-            int count =
-                    switch (fact) {
-                        case Fact.HeldLock _ -> 5;
-                        case Fact.LockedRange _, Fact.PendingLock _ -> 7;
-                        default -> fact.getClass().getRecordComponents().length;
-                    };
-            long[] words = LongStream.rangeClosed(20, 20L + count).toArray();
-            words[0] = i + 1L;
-            if (fact instanceof Fact.OpenHandle || fact instanceof Fact.HeldLock) {
-                words[4] = 1;
-            } else if (count == 7) {
-                words[3] = 2;
-            }
-            assertArrayEquals(words, FactCodec.encode(fact));
-            assertEquals(fact, FactCodec.decode(words));
+        for (int i = 0; i < LAYOUTS.length; i++) {
+            assertArrayEquals(LAYOUTS[i], FactCodec.encode(facts.get(i)));
+            List<Long> shown =
+                    Arrays.stream(facts.get(i).toString().split("\\D+"))
+                            .filter(number -> number.matches("2\\d"))
+                            .map(Long::valueOf)
+                            .toList();
+            assertEquals(shown.stream().sorted().toList(), shown, "the order of the components");
         }
     }
 
     @Test
     void aSuccessorFindsWhatWasAddedAndNotRemoved() throws IOException {
-        MountRecord record = taken();
+        MountRecord record = serving();
         LongStream.range(0, 5_000).mapToObj(Fact.LostLock::new).forEach(record::add);
         LongStream.range(1, 4_999).mapToObj(Fact.LostLock::new).forEach(record::remove);
-        assertEquals(List.of(new Fact.LostLock(0), new Fact.LostLock(4_999)), next().take().all());
+        assertEquals(Set.of(new Fact.LostLock(0), new Fact.LostLock(4_999)), afterKill());
+    }
+
+    @Test
+    void aSuccessorFindsAllOfAChangeOrNothing() throws IOException {
+        MountRecord record = serving();
+        var old = new Fact.ToldName(InodeId.ROOT, Name.of("o".repeat(255)));
+        var next = new Fact.ToldName(InodeId.ROOT, Name.of("n".repeat(200)));
+        record.add(old);
+        record.change(
+                () -> {
+                    record.remove(old);
+                    assertEquals(Set.of(old), afterKill());
+                    record.add(next);
+                    record.add(new Fact.LostLock(1));
+                    assertEquals(Set.of(old), afterKill());
+                });
+        assertEquals(Set.of(next, new Fact.LostLock(1)), afterKill());
     }
 
     @Test
     void inheritedFactsStayUntilTheSuccessorHasAddedItsOwn() throws IOException {
-        taken().add(new Fact.LostLock(1));
-        taken().add(new Fact.LostLock(2)); // This process is killed during its takeover.
+        serving().add(new Fact.LostLock(1));
+        MountRecord killed = next();
+        var _ = killed.take();
+        killed.add(new Fact.LostLock(2));
 
         MountRecord last = next();
-        assertEquals(List.of(new Fact.LostLock(1), new Fact.LostLock(2)), last.take().all());
-        last.add(new Fact.LostLock(1));
+        assertEquals(List.of(new Fact.LostLock(1)), last.take().all());
+        last.add(new Fact.LostLock(3));
         last.forgetInherited();
-        assertEquals(List.of(new Fact.LostLock(1)), next().take().all());
+        assertEquals(Set.of(new Fact.LostLock(3)), afterKill());
     }
 
     @Test
-    void aRecordThatCannotGrowIsIncomplete() throws IOException {
-        MountRecord record = taken();
-        wordsMax = memory.capacity();
+    void aRecordThatCannotGrowIsRefused() throws IOException {
+        MountRecord record = serving();
+        wordsMax = Slots.FIRST_WORDS;
         LongStream.range(0, 5_000).mapToObj(Fact.LostLock::new).forEach(record::add);
         assertFalse(record.isComplete());
-        assertFalse(next().take().isComplete());
+        assertEquals(Errno.ENOSPC, assertThrows(FsException.class, next()::take).errno());
+    }
+
+    @Test
+    void aSuccessorFindsThePagesThatWereNotStored() throws IOException {
+        SharedPages pages = serving().pages();
+        var kept = new DirtyPage(300, new InodeId(7), 8);
+        var stored = new DirtyPage(2, new InodeId(7), 9);
+        var bytes = new byte[SharedPages.PAGE_BYTES];
+        Arrays.fill(bytes, (byte) 5);
+        pages.write(kept, bytes);
+        pages.write(stored, bytes);
+        pages.discard(stored);
+
+        SharedPages found = next().pages();
+        assertEquals(List.of(kept), found.dirty());
+        assertArrayEquals(bytes, found.read(kept));
+        assertNull(found.read(stored));
+    }
+
+    @Test
+    void aResentRequestFindsItsStepsUntilItHasAReply() throws IOException {
+        var receipts = new Receipts(serving());
+        Fact.Written step = new Fact.Written(7, 100, 10);
+        Set<Fact> found = new HashSet<>();
+        var _ =
+                receipts.serve(
+                        7,
+                        () -> {
+                            Receipt.current().add(_ -> step);
+                            return found.addAll(afterKill());
+                        });
+        assertEquals(Set.of(step), found);
+        assertEquals(Set.of(), afterKill());
+
+        var successor = new Receipts(serving());
+        successor.inherit(new MountRecord.Facts(List.copyOf(found)));
+        var _ =
+                successor.serve(
+                        7,
+                        () -> {
+                            assertEquals(
+                                    List.of(step), Receipt.current().earlier(Fact.Written.class));
+                            return true;
+                        });
+        assertFalse(successor.awaitsRequests());
     }
 }

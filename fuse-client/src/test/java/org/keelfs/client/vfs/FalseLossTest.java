@@ -137,7 +137,7 @@ class FalseLossTest {
      */
     @Test
     void aNameThatIsCommittedWhileTheLeaseIsUnusableMakesTheNextPositionUnknown() {
-        var cache = new MetadataCache(10, 10);
+        var cache = new MetadataCache(10, 10, MountRecord.NONE);
         var writer =
                 new NamespaceWriter(
                         mount.session,

@@ -50,7 +50,7 @@ final class OneMount implements AutoCloseable {
         session = server.session;
         leases = new Leases(session, TIMEOUT_MS);
         session.open();
-        var cache = new MetadataCache(1_000, 1_000);
+        var cache = new MetadataCache(1_000, 1_000, MountRecord.NONE);
         vfs =
                 new Vfs(
                         session,

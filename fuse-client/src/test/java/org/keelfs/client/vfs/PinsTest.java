@@ -31,7 +31,7 @@ class PinsTest {
                     return server.call(method, body, payload, timeoutMs);
                 };
         try (var mount = new OneMount(recording, OneMount.noBytes())) {
-            var cache = new MetadataCache(10, 10);
+            var cache = new MetadataCache(10, 10, MountRecord.NONE);
             var writer =
                     new NamespaceWriter(
                             mount.session,

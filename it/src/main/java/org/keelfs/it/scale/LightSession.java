@@ -12,6 +12,7 @@ import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.meta.RestartedServer;
 import org.keelfs.client.meta.SessionConfig;
 import org.keelfs.client.meta.SessionListener;
+import org.keelfs.client.restart.MountRecord;
 import org.keelfs.rpc.LeaderFinder;
 import org.keelfs.rpc.RpcHandler;
 import org.keelfs.rpc.RpcRequest;
@@ -57,7 +58,12 @@ final class LightSession implements SessionListener, AutoCloseable {
         session =
                 new MetadataSession(
                         new SessionConfig(
-                                "main", LightHosts.randomBytes(16), 120_000, 2_000, false),
+                                "main",
+                                LightHosts.randomBytes(16),
+                                120_000,
+                                2_000,
+                                false,
+                                MountRecord.NONE),
                         this,
                         handler -> {
                             incoming.complete(handler);

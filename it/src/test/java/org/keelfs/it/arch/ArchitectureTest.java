@@ -362,7 +362,7 @@ final class ArchitectureTest {
                     "lease",
                     "namespace",
                     "restart");
-            clientPackageUses("kernel", "api", "cache", "lease");
+            clientPackageUses("kernel", "api", "cache", "lease", "restart");
             clientPackageUses("quota", "api", "inode", "cache", "data", "meta", "namespace");
         }
 
@@ -383,7 +383,7 @@ final class ArchitectureTest {
 
         @Test
         void leasesFlushAndEmptyButAreNotAskedFromBelow() {
-            clientPackageUses("lease", "cache", "data", "meta");
+            clientPackageUses("lease", "cache", "data", "meta", "restart");
         }
 
         @Test
@@ -415,9 +415,9 @@ final class ArchitectureTest {
         void cacheAndMetadataCallsStandAloneBelowTheLocks() {
             clientPackageUses("lock", "api", "meta", "restart");
             clientPackageUses("job", "api", "restart");
-            clientPackageUses("restart");
-            clientPackageUses("cache");
-            clientPackageUses("meta");
+            clientPackageUses("restart", "api");
+            clientPackageUses("cache", "restart");
+            clientPackageUses("meta", "restart");
         }
 
         /** Of the registers it sees the hints that a lease hands over. */
@@ -427,6 +427,7 @@ final class ArchitectureTest {
                     "client.data",
                     "client.quorum",
                     "client.pack",
+                    "client.restart",
                     "register..",
                     "crypto..",
                     "buffer..",

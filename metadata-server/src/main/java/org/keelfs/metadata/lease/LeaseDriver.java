@@ -347,12 +347,6 @@ public final class LeaseDriver implements LeaseEffects {
         drain();
     }
 
-    /** See {@link LeaseTable#onInherit}. */
-    public void inherit(SessionId old, SessionId heir, InodeId inode) {
-        table.onInherit(old, heir, inode, clock.nanoTime(), this);
-        drain();
-    }
-
     public void evictNow(SessionId session, String why) {
         table.onEvict(session, why, clock.nanoTime(), this);
         drain();

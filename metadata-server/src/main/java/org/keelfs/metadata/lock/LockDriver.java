@@ -7,7 +7,6 @@ import org.keelfs.base.Clock;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.lock.LockOp;
 import org.keelfs.lock.LockResult;
-import org.keelfs.lock.RangeLock;
 import org.keelfs.metadata.lock.table.LockEffects;
 import org.keelfs.metadata.lock.table.LockTable;
 import org.keelfs.metadata.session.Sessions;
@@ -22,7 +21,6 @@ import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.LockCodec;
-import org.keelfs.wire.proto.MetadataProto.EstateLocks;
 import org.keelfs.wire.proto.MetadataProto.LockNoticeRequest;
 import org.keelfs.wire.proto.MetadataProto.LockReply;
 import org.keelfs.wire.proto.MetadataProto.LockRequest;
@@ -111,18 +109,6 @@ public final class LockDriver implements LockEffects {
     /** Releases a session's locks once its end is recorded. */
     public void sessionEnded(SessionId session) {
         table.onSessionEnd(session, this);
-    }
-
-    /** See {@link LockTable#onInherit}. Returns false for a claim with an invalid range. */
-    public boolean inherit(SessionId old, SessionId heir, EstateLocks claim) {
-        List<RangeLock> locks;
-        try {
-            locks = LockCodec.locks(heir, claim.getHeld());
-        } catch (IllegalArgumentException _) {
-            return false;
-        }
-        var inode = new InodeId(claim.getInode());
-        return !locks.isEmpty() && table.onInherit(old, heir, inode, locks, clock.nanoTime(), this);
     }
 
     /** See {@link LockTable#onSuspended}. */

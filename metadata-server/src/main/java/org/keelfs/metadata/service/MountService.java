@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.ObjIntConsumer;
 import java.util.function.ToLongFunction;
+import java.util.stream.Stream;
 import org.keelfs.base.Errno;
 import org.keelfs.metadata.access.SessionPermissions.Use;
 import org.keelfs.metadata.layout.Layouts;
@@ -24,9 +25,13 @@ import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.Rpcs;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.Tables;
+import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.AcquireLeaseRequest;
 import org.keelfs.wire.proto.MetadataProto.AcquireLeasesRequest;
 import org.keelfs.wire.proto.MetadataProto.GetInodeRequest;
+import org.keelfs.wire.proto.MetadataProto.KeptPin;
 import org.keelfs.wire.proto.MetadataProto.LayoutReply;
 import org.keelfs.wire.proto.MetadataProto.LayoutRequest;
 import org.keelfs.wire.proto.MetadataProto.LayoutWant;
@@ -40,6 +45,8 @@ import org.keelfs.wire.proto.MetadataProto.SealedReply;
 import org.keelfs.wire.proto.MetadataProto.SealedRequest;
 import org.keelfs.wire.proto.MetadataProto.StatfsRequest;
 import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
+import org.keelfs.wire.proto.MetadataProto.TakeOverReply;
+import org.keelfs.wire.proto.MetadataProto.TakeOverRequest;
 import org.keelfs.wire.proto.MetadataProto.UnusedChunk;
 
 /**
@@ -63,7 +70,9 @@ public record MountService(
 
     /** Adds the calls that this service handles. */
     public void addTo(RpcRoutes routes) {
-        routes.add(Rpcs.OPEN_SESSION, (rpc, request) -> sessions.open(rpc, request, reads));
+        routes.add(Rpcs.OPEN_SESSION, sessions::open);
+        routes.add(Rpcs.CLAIM_SESSION, sessions::claim);
+        add(routes, Rpcs.TAKE_OVER, TakeOverRequest::getSession, this::takeOver);
         routes.add(Rpcs.RENEW, sessions::renew);
         routes.add(Rpcs.CLOSE_SESSION, sessions::close);
         routes.add(Rpcs.RECLAIM_LEASES, this::reclaim);
@@ -101,6 +110,35 @@ public record MountService(
                                 rpc,
                                 sessions.require(rpc, sessionOf.applyAsLong(request)),
                                 request));
+    }
+
+    private void takeOver(RpcRequest rpc, Session session, TakeOverRequest request) {
+        var reply = TakeOverReply.newBuilder();
+        request.getInodesList()
+                .forEach(inode -> reply.addLeases(reads.describeKept(session, new InodeId(inode))));
+        if (request.getWantsPins()) {
+            reply.addAllPins(log.read(tables -> pins(tables, session)));
+        }
+        CallReplies.send(rpc, log.syncRead().thenApply(_ -> reply.build()));
+    }
+
+    private static List<KeptPin> pins(Tables tables, Session session) {
+        return Stream.concat(
+                        tables.provisionalPinsOf(session.id()).stream(),
+                        tables.pinsOf(session.id(), MessageLimits.KEPT_PINS_MAX).stream())
+                .distinct()
+                .limit(MessageLimits.KEPT_PINS_MAX)
+                .map(
+                        inode ->
+                                KeptPin.newBuilder()
+                                        .setInode(inode.value())
+                                        .setUnnamedBytes(
+                                                tables.inode(inode) instanceof InodeRow row
+                                                                && row.attributes().linkCount() == 0
+                                                        ? row.attributes().size()
+                                                        : -1)
+                                        .build())
+                .toList();
     }
 
     private void reclaim(RpcRequest rpc, ReclaimLeasesRequest request) {

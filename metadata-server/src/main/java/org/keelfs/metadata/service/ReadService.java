@@ -52,7 +52,7 @@ import org.keelfs.wire.proto.MetadataProto.Attr;
 import org.keelfs.wire.proto.MetadataProto.DirectoryEntry;
 import org.keelfs.wire.proto.MetadataProto.GetInodeReply;
 import org.keelfs.wire.proto.MetadataProto.GetInodeRequest;
-import org.keelfs.wire.proto.MetadataProto.InheritedLease;
+import org.keelfs.wire.proto.MetadataProto.KeptLease;
 import org.keelfs.wire.proto.MetadataProto.Layout;
 import org.keelfs.wire.proto.MetadataProto.LeaseGrant;
 import org.keelfs.wire.proto.MetadataProto.LookupReply;
@@ -577,17 +577,17 @@ public final class ReadService {
         return reply.build();
     }
 
-    /** Describes a lease that a session has inherited, or returns null if its file is gone. */
-    @Nullable InheritedLease describeInherited(Session session, InodeId id) {
+    /** Describes a WRITE lease of a session, even if it is recalled. */
+    KeptLease describeKept(Session session, InodeId id) {
         LeaseState lease = leases.held(session.id(), id);
-        return lease.mode() == LeaseMode.WRITE
-                        && readUnderLease(session, lease) instanceof Shown shown
-                        && shown.writable()
-                ? InheritedLease.newBuilder()
-                        .setLease(grant(lease, shown))
-                        .setInode(shown.encoded())
-                        .build()
-                : null;
+        if (lease.mode() == LeaseMode.WRITE
+                && readUnderLease(session, lease) instanceof Shown shown) {
+            return KeptLease.newBuilder()
+                    .setLease(grant(lease, shown))
+                    .setInode(shown.encoded())
+                    .build();
+        }
+        return KeptLease.newBuilder().setGone(log.read(tables -> tables.inode(id) == null)).build();
     }
 
     private static AcquireLeaseReply refusedLease(Errno errno) {

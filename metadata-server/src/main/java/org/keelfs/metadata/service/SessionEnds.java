@@ -32,7 +32,6 @@ import org.keelfs.namespace.Evicted;
 import org.keelfs.rpc.RpcPeer;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.MessageLimits;
-import org.keelfs.wire.proto.MetadataProto.Estate;
 import org.keelfs.wire.proto.MetadataProto.MountReport;
 import org.keelfs.wire.proto.MetadataProto.Recall;
 import org.keelfs.wire.proto.MetadataProto.RecallRequest;
@@ -140,30 +139,6 @@ public final class SessionEnds implements LeaseDriver.Port {
             leases.evictNow(old.id(), "its mount has started again");
         }
         return CompletableFuture.allOf(gone.toArray(CompletableFuture<?>[]::new));
-    }
-
-    /**
-     * Moves file locks and WRITE leases from the earlier sessions of a mount to its new one, after
-     * a crash of its process. The caller must {@link #replace} those sessions in the same task. A
-     * suspended session passes nothing on, because its lease may be newer than its pages.
-     *
-     * @return the inodes whose locks have moved
-     */
-    List<Long> passOn(Estate estate, List<Session> before, Session heir, LeaseDriver leases) {
-        List<Long> locked = new ArrayList<>();
-        for (Session old : before) {
-            if (!table.isActive(old.id())
-                    || old.volume() != heir.volume()
-                    || !heir.privileges().includes(old.privileges())) {
-                continue;
-            }
-            estate.getLocksList().stream()
-                    .filter(claim -> locks.inherit(old.id(), heir.id(), claim))
-                    .forEach(claim -> locked.add(claim.getInode()));
-            estate.getWrittenList()
-                    .forEach(inode -> leases.inherit(old.id(), heir.id(), new InodeId(inode)));
-        }
-        return locked;
     }
 
     /**

@@ -23,6 +23,7 @@ import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
+import org.keelfs.metadata.transaction.ClaimTransaction;
 import org.keelfs.metadata.transaction.EndSessionTransaction;
 import org.keelfs.metadata.transaction.OpenSessionTransaction;
 import org.keelfs.metadata.users.Accounts;
@@ -41,11 +42,10 @@ import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.SessionRow;
 import org.keelfs.schema.VolumeRow;
 import org.keelfs.wire.PrivilegesCodec;
+import org.keelfs.wire.proto.MetadataProto.ClaimSessionReply;
+import org.keelfs.wire.proto.MetadataProto.ClaimSessionRequest;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionReply;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionRequest;
-import org.keelfs.wire.proto.MetadataProto.Estate;
-import org.keelfs.wire.proto.MetadataProto.InheritedEstate;
-import org.keelfs.wire.proto.MetadataProto.InheritedLease;
 import org.keelfs.wire.proto.MetadataProto.MountReport;
 import org.keelfs.wire.proto.MetadataProto.NewestKeys;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
@@ -125,7 +125,7 @@ public final class SessionService {
         this.incarnation = terms.incarnation();
     }
 
-    void open(RpcRequest rpc, OpenSessionRequest request, ReadService reads) {
+    void open(RpcRequest rpc, OpenSessionRequest request) {
         VolumeRow volume =
                 log.read(
                         tables ->
@@ -167,7 +167,7 @@ public final class SessionService {
                         .thenRunAsync(
                                 () -> {
                                     if (alive.isEmpty()) {
-                                        replace(rpc, request, before, reads);
+                                        replace(rpc, request, before);
                                     } else {
                                         refuseCopy(rpc, alive.iterator().next());
                                     }
@@ -211,47 +211,12 @@ public final class SessionService {
                         .build());
     }
 
-    private void replace(
-            RpcRequest rpc, OpenSessionRequest request, List<Session> before, ReadService reads) {
-        // The old sessions normally end first, which frees their slots. They can only pass on
-        // their locks and leases to a session that already exists.
-        boolean inherits = request.hasEstate() && sessions.hasSlot(rpc.peer().subject());
+    private void replace(RpcRequest rpc, OpenSessionRequest request, List<Session> before) {
         var _ =
-                ends.replace(inherits ? List.of() : before, leases)
+                ends.replace(before, leases)
                         .thenComposeAsync(_ -> record(rpc, request), executor)
-                        .thenComposeAsync(
-                                opened -> {
-                                    Session session = admit(rpc, opened);
-                                    Estate estate = request.getEstate();
-                                    List<Long> locked =
-                                            ends.passOn(estate, before, session, leases);
-                                    return ends.replace(before, leases)
-                                            .thenAcceptAsync(
-                                                    _ ->
-                                                            reply(
-                                                                    rpc,
-                                                                    opened,
-                                                                    session,
-                                                                    inherited(
-                                                                            session, estate, locked,
-                                                                            reads)),
-                                                    executor);
-                                },
-                                executor)
+                        .thenAcceptAsync(opened -> reply(rpc, opened, admit(rpc, opened)), executor)
                         .exceptionallyAsync(failure -> refuse(rpc, failure), executor);
-    }
-
-    /** The attributes are read after the eviction, when the old session cannot change them. */
-    private static InheritedEstate inherited(
-            Session session, Estate estate, List<Long> locked, ReadService reads) {
-        var inherited = InheritedEstate.newBuilder().addAllLocked(locked);
-        for (long inode : estate.getWrittenList()) {
-            if (reads.describeInherited(session, new InodeId(inode))
-                    instanceof InheritedLease lease) {
-                inherited.addLeases(lease);
-            }
-        }
-        return inherited.build();
     }
 
     private static @Nullable Void refuse(RpcRequest rpc, Throwable failure) {
@@ -340,18 +305,13 @@ public final class SessionService {
         return session;
     }
 
-    private void reply(
-            RpcRequest rpc,
-            OpenSessionTransaction.NewSession opened,
-            Session session,
-            InheritedEstate inherited) {
+    private void reply(RpcRequest rpc, OpenSessionTransaction.NewSession opened, Session session) {
         NewestKeys keys = newestKeys(rpc, session, 0);
         // The mount installs these keys before it uses the session.
         session.onKeys(keys.getGeneration(), clock.nanoTime());
         rpc.reply(
                 OpenSessionReply.newBuilder()
                         .setSession(session.id().value())
-                        .setInherited(inherited)
                         .setKeys(keys)
                         .setLeaseTermMs(terms.leaseTermMs())
                         .setDiskFull(disk.isFull())
@@ -491,13 +451,6 @@ public final class SessionService {
             }
             return;
         }
-        if (!request.getCrashedMountId().isEmpty()) {
-            for (Session crashed :
-                    sessions.ofMount(
-                            session.subject(), request.getCrashedMountId().toByteArray())) {
-                boolean _ = leases.renew(crashed.id(), 0, false);
-            }
-        }
         if (request.getResumable()) {
             allowSuspension(session.id());
             recordSite(session.id(), request.getReport());
@@ -543,6 +496,26 @@ public final class SessionService {
 
     private long serverTimeMs() {
         return clock.wallNs() / 1_000_000;
+    }
+
+    /** Answers a claim for another session of the caller's certificate. */
+    void claim(RpcRequest rpc, ClaimSessionRequest request) {
+        var id = new SessionId(request.getSession());
+        if (!(sessions.find(id) instanceof Session session
+                && session.subject().equals(rpc.peer().subject()))) {
+            rpc.reply(ClaimSessionReply.getDefaultInstance());
+            return;
+        }
+        var claim = new ClaimTransaction(id, request.getSequence(), request.getToken());
+        CallReplies.send(
+                rpc,
+                log.submit(claim)
+                        .thenCombine(
+                                log.syncRead(),
+                                (done, _) ->
+                                        ClaimSessionReply.newBuilder()
+                                                .setClaimed(done.result())
+                                                .build()));
     }
 
     void close(RpcRequest rpc, CloseSessionRequest request) {

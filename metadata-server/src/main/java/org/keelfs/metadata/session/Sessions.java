@@ -60,11 +60,6 @@ public final class Sessions {
         return slots.take(subject, 1);
     }
 
-    /** Whether {@link #reserve} would succeed. */
-    public boolean hasSlot(ByteString subject) {
-        return slots.hasCapacity(subject, 1);
-    }
-
     /** Releases a slot taken by {@link #reserve}. */
     public void release(ByteString subject) {
         slots.giveBack(subject, 1);

@@ -6,11 +6,8 @@ import static org.keelfs.it.system.host.VirtualTime.S;
 import java.io.IOException;
 import java.lang.reflect.Constructor;
 import java.lang.reflect.Method;
-import java.nio.LongBuffer;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
@@ -19,7 +16,6 @@ import java.util.concurrent.Executors;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.FsException;
 import org.keelfs.client.activity.Activity;
-import org.keelfs.client.api.RequestGate;
 import org.keelfs.client.job.Jobs;
 import org.keelfs.client.lease.KernelCache;
 import org.keelfs.client.mount.AdapterParts;
@@ -27,6 +23,9 @@ import org.keelfs.client.mount.ClientKind;
 import org.keelfs.client.mount.ClientStack;
 import org.keelfs.client.mount.MountConfig;
 import org.keelfs.client.restart.MountRecord;
+import org.keelfs.client.restart.MountRecord.Facts;
+import org.keelfs.client.restart.PrivateMemory;
+import org.keelfs.client.restart.SharedMemory;
 import org.keelfs.config.ConfigFile;
 import org.keelfs.it.system.host.Journal;
 import org.keelfs.it.system.host.VirtualHost;
@@ -41,7 +40,7 @@ import org.keelfs.wire.proto.RestartProto.ReleasedSession;
  * are the product's own.
  */
 final class MountProcesses {
-    private record Daemon(VirtualProcess process, ClientStack stack, RequestGate gate) {}
+    private record Daemon(VirtualProcess process, ClientStack stack) {}
 
     private final VirtualHost host;
     private final Path config;
@@ -49,7 +48,7 @@ final class MountProcesses {
     private final SplittableRandom random;
     private final KernelModel kernel;
     private final List<VirtualProcess> all = new ArrayList<>();
-    private LongBuffer recordMemory = LongBuffer.allocate(0);
+    private final SharedMemory memory = new PrivateMemory();
     private Daemon serving;
     private @Nullable Daemon standby;
     private @Nullable ReleasedSession handover;
@@ -75,7 +74,8 @@ final class MountProcesses {
         first.process.call(
                 () -> {
                     first.stack.takeover().asFirst(all.size());
-                    serve(first, false);
+                    startLostAndFound(first);
+                    serve(first);
                     return first;
                 });
     }
@@ -98,19 +98,11 @@ final class MountProcesses {
         kernel.abort();
     }
 
-    private LongBuffer mapRecord(int wordsMin) {
-        if (recordMemory.capacity() < wordsMin) {
-            recordMemory = LongBuffer.wrap(Arrays.copyOf(recordMemory.array(), wordsMin));
-        }
-        return recordMemory;
-    }
-
     private Daemon open(boolean isSuccessor) {
         VirtualProcess process = host.startProcess();
         all.add(process);
         try {
-            return new Daemon(
-                    process, process.call(() -> openStack(isSuccessor)), new RequestGate());
+            return new Daemon(process, process.call(() -> openStack(isSuccessor)));
         } catch (CompletionException e) {
             process.kill();
             throw e;
@@ -118,7 +110,7 @@ final class MountProcesses {
     }
 
     private ClientStack openStack(boolean isSuccessor) {
-        var record = new MountRecord(this::mapRecord);
+        var record = new MountRecord(memory);
         var jobs = new Jobs(kernel.processTable(), "/mnt", record);
         return ClientStack.open(
                 ConfigFile.load(config, MountConfig.class),
@@ -127,16 +119,24 @@ final class MountProcesses {
                 new AdapterParts(new Activity(List::of), kernel, jobs, record, isSuccessor));
     }
 
-    private void serve(Daemon daemon, boolean afterCrash) throws ReflectiveOperationException {
+    private void startLostAndFound(Daemon daemon) throws ReflectiveOperationException {
         Class<?> lostAndFound = Class.forName(ClientStack.class.getPackageName() + ".LostAndFound");
         Constructor<?> create =
-                lostAndFound.getDeclaredConstructor(ClientStack.class, KernelCache.class);
+                lostAndFound.getDeclaredConstructor(
+                        ClientStack.class, KernelCache.class, Path.class);
         Method start = lostAndFound.getDeclaredMethod("start");
         create.setAccessible(true);
         start.setAccessible(true);
-        start.invoke(create.newInstance(daemon.stack, kernel));
+        start.invoke(
+                create.newInstance(
+                        daemon.stack,
+                        kernel,
+                        ConfigFile.load(config, MountConfig.class).stateDir()));
+    }
+
+    private void serve(Daemon daemon) {
         kernel.connection()
-                .connect(daemon.process, daemon.stack.fileSystem(), daemon.gate, afterCrash);
+                .connect(daemon.process, daemon.stack.fileSystem(), daemon.stack.requests());
     }
 
     /**
@@ -165,15 +165,9 @@ final class MountProcesses {
 
     private void release(Daemon old, CompletableFuture<String> failure) {
         try {
-            old.stack
-                    .release(old.gate)
-                    .run(
-                            () -> standby = open(true),
-                            released -> {
-                                handover = released;
-                                failure.complete("");
-                                var _ = new CompletableFuture<Void>().join();
-                            });
+            standby = open(true);
+            handover = old.stack.release().describe();
+            failure.complete("");
         } catch (FsException | CompletionException e) {
             failure.complete(String.valueOf(e.getMessage()));
         }
@@ -221,19 +215,11 @@ final class MountProcesses {
     private void takeOver(Daemon next, CompletableFuture<Void> done) {
         try {
             ReleasedSession released = handover;
-            if (released == null) {
-                next.stack
-                        .takeover()
-                        .afterCrash(
-                                all.size(),
-                                Duration.ZERO,
-                                lost ->
-                                        journal.add(
-                                                host + " has lost changes of " + lost.keySet()));
-            } else {
-                next.stack.takeover().afterRestart(all.size(), released, () -> handover = null);
-            }
-            serve(next, released == null);
+            Facts facts = next.stack.takeover().takeRecord(released);
+            startLostAndFound(next);
+            next.stack.takeover().takeOver(all.size(), facts, released, () -> handover = null);
+            serve(next);
+            next.stack.takeover().onServing(() -> {});
             next.stack.onTakenOver();
             journal.add(host + " has a new process");
             done.complete(null);

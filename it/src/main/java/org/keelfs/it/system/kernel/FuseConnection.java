@@ -21,10 +21,8 @@ import org.keelfs.client.api.Call;
 import org.keelfs.client.api.Created;
 import org.keelfs.client.api.Entry;
 import org.keelfs.client.api.FileSystem;
-import org.keelfs.client.api.OpenFlags;
 import org.keelfs.client.api.Opened;
-import org.keelfs.client.api.RequestGate;
-import org.keelfs.client.api.RequestGate.Pass;
+import org.keelfs.client.api.RequestScope;
 import org.keelfs.client.api.WouldBlock;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.it.system.host.Journal;
@@ -53,6 +51,7 @@ public final class FuseConnection {
      * @param asker the thread that waits for the reply
      */
     public record Request(
+            long number,
             int pid,
             InodeId inode,
             String name,
@@ -61,15 +60,6 @@ public final class FuseConnection {
             Thread asker,
             BiFunction<FileSystem, Call, ?> body,
             CompletableFuture<Object> reply) {
-        /** Whether it must not run twice, as {@code Dispatch.isChange} decides. */
-        boolean isChange() {
-            if (name.equals("open")) {
-                int flags = Integer.parseInt(text.substring(text.lastIndexOf(' ') + 1));
-                return (flags & OpenFlags.TRUNCATE) != 0;
-            }
-            return !name.matches(
-                    "lookup|get.*|permission|statfs|lseek|opendir|read.*|release.*|flush|f?sync.*|setlkw?|writepage");
-        }
 
         /** Whether the request waits for a file lock, which may legitimately take any time. */
         public boolean isLockWait() {
@@ -80,16 +70,13 @@ public final class FuseConnection {
     /** Bound while a thread serves a request that may wait. */
     private static final ScopedValue<Request> CURRENT = ScopedValue.newInstance();
 
-    private record Server(VirtualProcess daemon, FileSystem files, RequestGate gate) {}
+    private record Server(VirtualProcess daemon, FileSystem files, RequestScope scope) {}
 
     private final String host;
     private final Journal journal;
     private final SplittableRandom random;
     private final Caller caller;
     private final List<Request> pending = new ArrayList<>();
-
-    /** The pending requests that a daemon had read when it died. */
-    private final List<Request> orphaned = new ArrayList<>();
 
     /** The pending requests whose process has been killed. */
     private final List<Request> killed = new ArrayList<>();
@@ -99,6 +86,7 @@ public final class FuseConnection {
 
     private boolean isAborted;
     private int killsOneIn;
+    private long lastNumber;
 
     /**
      * @param caller the user of all processes on this mount
@@ -110,23 +98,14 @@ public final class FuseConnection {
         this.caller = caller;
     }
 
-    /**
-     * Starts to send requests to a daemon, beginning with those that have no reply yet.
-     *
-     * @param afterCrash whether the previous daemon may have carried out some of them
-     */
-    public void connect(
-            VirtualProcess daemon, FileSystem files, RequestGate gate, boolean afterCrash) {
-        server = new Server(daemon, files, gate);
+    /** Starts to send requests to a daemon, beginning with those that have no reply yet. */
+    public void connect(VirtualProcess daemon, FileSystem files, RequestScope scope) {
+        server = new Server(daemon, files, scope);
         for (Request request : List.copyOf(pending)) {
-            if (afterCrash && orphaned.contains(request) && request.isChange()) {
-                request.reply.completeExceptionally(
-                        new FsException(Errno.EIO, "in progress during the crash"));
-            } else if (!request.reply.isDone()) {
+            if (!request.reply.isDone()) {
                 send(request);
             }
         }
-        orphaned.clear();
     }
 
     /**
@@ -136,9 +115,7 @@ public final class FuseConnection {
      */
     void onDaemonDied(Collection<Thread> deadThreads) {
         pending.removeIf(request -> deadThreads.contains(request.asker));
-        if (server != null) {
-            orphaned.addAll(pending);
-        }
+
         server = null;
     }
 
@@ -210,6 +187,7 @@ public final class FuseConnection {
                         .formatted(host, pid % 100_000, name, inode, what.substring(name.length()));
         var request =
                 new Request(
+                        ++lastNumber,
                         pid,
                         inode,
                         name,
@@ -239,41 +217,44 @@ public final class FuseConnection {
 
     private void serve(Server to, Request request) {
         countSharedMode(to.daemon, request.inode);
-        try (Pass pass = to.gate.tryEnter()) {
-            if (pass != null) {
-                answer(
-                        to,
-                        request,
-                        () ->
-                                request.body.apply(
-                                        to.files, new Call(caller, request.pid, 0, false)));
-                return;
-            }
-        } catch (WouldBlock _) {
-            // Like a request that the gate holds back, it continues below.
+        if (to.scope.serve(request.number, () -> tryAnswer(to, request))) {
+            return;
+        }
+        if (killed.contains(request)) {
+            Thread.currentThread().interrupt();
         }
         maybeKill(request);
-        try (Pass pass = to.gate.enter()) {
+        var waiting = new Call(caller, request.pid, 0, true);
+        boolean _ =
+                to.scope.serve(
+                        request.number,
+                        () -> {
+                            answer(
+                                    to,
+                                    request,
+                                    () ->
+                                            ScopedValue.where(
+                                                            Call.EARLY_ANSWER,
+                                                            errno -> refuse(request, errno))
+                                                    .where(CURRENT, request)
+                                                    .call(
+                                                            () ->
+                                                                    request.body.apply(
+                                                                            to.files, waiting)));
+                            return true;
+                        });
+    }
+
+    private boolean tryAnswer(Server to, Request request) {
+        try {
             answer(
                     to,
                     request,
-                    () ->
-                            ScopedValue.where(Call.EARLY_ANSWER, errno -> refuse(request, errno))
-                                    .where(CURRENT, request)
-                                    .call(() -> runWaiting(to, request, pass)));
+                    () -> request.body.apply(to.files, new Call(caller, request.pid, 0, false)));
+            return true;
+        } catch (WouldBlock _) {
+            return false;
         }
-    }
-
-    private Object runWaiting(Server to, Request request, Pass pass) {
-        var waiting = new Call(caller, request.pid, 0, true);
-        if (!request.isLockWait()) {
-            return request.body.apply(to.files, waiting);
-        }
-        var result = new ArrayList<Object>();
-        pass.runLockWait(
-                () -> result.add(request.body.apply(to.files, waiting)),
-                () -> killed.contains(request));
-        return result.getFirst();
     }
 
     private void answer(Server to, Request request, Supplier<Object> call) {

@@ -278,12 +278,6 @@ final class LeaseQueues {
         List.copyOf(session.direct).stream().map(session.leases::get).forEach(this::breakLease);
     }
 
-    /** Gives a WRITE lease to another session, ahead of all waiting requests. */
-    void passOn(HeldLease lease, LeaseSession heir) {
-        breakLease(lease);
-        var _ = hold(heir, lease.object, LeaseMode.WRITE);
-    }
-
     void dropAll(LeaseSession session) {
         List.copyOf(session.leases.values()).forEach(this::breakLease);
     }

@@ -251,20 +251,6 @@ public final class LeaseTable {
         }
     }
 
-    /**
-     * Passes a WRITE lease from the session of a crashed process to that of its successor. The
-     * driver must evict the old session before it tells the new one.
-     */
-    public void onInherit(SessionId old, SessionId heir, InodeId id, long nowNs, LeaseEffects out) {
-        if (sessions.get(old) instanceof LeaseSession from
-                && sessions.get(heir) instanceof LeaseSession to
-                && from.leases.get(id) instanceof HeldLease lease
-                && lease.mode == LeaseMode.WRITE) {
-            queues.passOn(lease, to);
-            queues.settle(nowNs, out);
-        }
-    }
-
     /** The eviction is recorded. Waiting requests get the leases. */
     public void onEvicted(SessionId session, long nowNs, LeaseEffects out) {
         lastEviction = lastEpoch.getAsLong();

@@ -170,10 +170,14 @@ public final class LockTable {
                     case LockOp.Unlock unlock -> unlock.range().end() == RangeLock.END_MAX ? 0 : 1;
                     case LockOp.Test _, LockOp.Cancel _ -> 0;
                     case LockOp.HandOver handOver -> handOver.locks().size();
+                    case LockOp.Keep keep -> keep.locks().size();
                     case LockOp.Reclaim reclaim -> reclaim.locks().size();
                 };
         long bytes = (long) ranges * RANGE_BYTES + (firstUse ? INODE_BYTES : 0);
-        boolean wish = op instanceof LockOp.Lock || (firstUse && !(op instanceof LockOp.Reclaim));
+        boolean wish =
+                op instanceof LockOp.Lock
+                        || (firstUse
+                                && !(op instanceof LockOp.Reclaim || op instanceof LockOp.Keep));
         Object holder = session(session).holder;
         boolean leavesHeadroom =
                 holder instanceof SessionId
@@ -223,6 +227,9 @@ public final class LockTable {
         if (op instanceof LockOp.Reclaim reclaim && leases.isResuming(session)) {
             return resume(session, id, inode, reclaim, nowNs, out);
         }
+        if (op instanceof LockOp.Keep keep && !session.equals(delegatedTo(id))) {
+            return keep(session, id, keep, out);
+        }
         breakSuspended(id, inode, op, nowNs, out);
         SessionId holder = delegatedTo(id);
         if (holder != null && !holder.equals(session)) {
@@ -242,18 +249,37 @@ public final class LockTable {
                         conflict == null ? Status.DONE : Status.CONFLICT, conflict, false);
             }
             case LockOp.Cancel cancel -> cancel(id, cancel);
-            case LockOp.HandOver handOver -> {
-                if (holder != null) {
-                    inode.quietAtNs = nowNs + config.quietNs();
-                    leases.onLocksReturned(id, nowNs);
-                    session(holder).delegated.remove(id);
-                    wakeAskers(id, inode, out);
-                    handOver.locks().forEach(held -> waits.locks(id).put(held));
-                }
-                yield LockResult.of(Status.DONE);
-            }
+            case LockOp.HandOver handOver -> handOver(id, inode, handOver.locks(), nowNs, out);
+            case LockOp.Keep keep -> handOver(id, inode, keep.locks(), nowNs, out);
             case LockOp.Reclaim reclaim -> reclaim(session, id, reclaim);
         };
+    }
+
+    private LockResult handOver(
+            InodeId id, Inode inode, List<RangeLock> locks, long nowNs, LockEffects out) {
+        if (delegatedTo(id) instanceof SessionId holder) {
+            inode.quietAtNs = nowNs + config.quietNs();
+            leases.onLocksReturned(id, nowNs);
+            session(holder).delegated.remove(id);
+            wakeAskers(id, inode, out);
+            locks.forEach(held -> waits.locks(id).put(held));
+        }
+        return LockResult.of(Status.DONE);
+    }
+
+    /** No waiting request is granted before the kept locks are back in place. */
+    private LockResult keep(SessionId session, InodeId id, LockOp.Keep keep, LockEffects out) {
+        if (delegatedTo(id) == null) {
+            InodeLocks locks = waits.locks(id);
+            List<RangeLock> kept = keep.locks().stream().filter(locks::covers).toList();
+            waits.on(id).stream()
+                    .filter(wait -> wait.owner().session().equals(session))
+                    .forEach(waits::leave);
+            locks.held(session).forEach(locks::remove);
+            kept.forEach(locks::put);
+            waits.settle(id, out);
+        }
+        return LockResult.of(Status.DONE);
     }
 
     private Session session(SessionId id) {
@@ -492,41 +518,6 @@ public final class LockTable {
     }
 
     // ---- ending ----
-
-    /**
-     * Passes the locks of an inode from the session of a crashed process to that of its successor,
-     * so that no waiting request gets them. The old session loses its other locks on the inode.
-     *
-     * @param locks what the applications hold, as locks of the new session
-     * @return false, without any change, unless the old session has all these locks, stronger ones,
-     *     or their delegation
-     */
-    public boolean onInherit(
-            SessionId old,
-            SessionId heir,
-            InodeId id,
-            List<RangeLock> locks,
-            long nowNs,
-            LockEffects out) {
-        if (!(inodes.get(id) instanceof Inode inode)) {
-            return false;
-        }
-        InodeLocks table = waits.locks(id);
-        boolean isHeld =
-                old.equals(delegatedTo(id))
-                        || locks.stream().allMatch(lock -> table.covers(lock.in(old)));
-        if (!isHeld || !hasCapacity(heir, new LockOp.Reclaim(locks, false), true)) {
-            return false;
-        }
-        if (session(heir).inodes.add(id)) {
-            memory.takeAnyway(session(heir).holder, INODE_BYTES);
-        }
-        inode.answered.put(heir, new Answered(0, LockResult.of(Status.STALE)));
-        waits.steps.beginInput();
-        locks.forEach(table::put);
-        release(old, id, inode, nowNs, out);
-        return true;
-    }
 
     /** The lease table has ended the session. Its locks go to the waiting requests. */
     public void onSessionEnd(SessionId session, LockEffects out) {

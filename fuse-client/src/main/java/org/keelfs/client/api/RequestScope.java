@@ -1,0 +1,21 @@
+package org.keelfs.client.api;
+
+import java.util.function.BooleanSupplier;
+
+/**
+ * Tells the file system which request of the kernel a thread is serving. After a crash, the kernel
+ * sends the request again with the same number, and it must not take effect twice.
+ */
+@FunctionalInterface
+public interface RequestScope {
+    /** For a mount that has no successor. */
+    RequestScope NONE = (_, attempt) -> attempt.getAsBoolean();
+
+    /**
+     * Runs one attempt to serve a request that changes or opens something, and returns its result.
+     *
+     * @param request the kernel's number for the request, which is never 0
+     * @param attempt returns true after it has written the reply, or false if it has had no effect
+     */
+    boolean serve(long request, BooleanSupplier attempt);
+}

@@ -1,0 +1,133 @@
+package org.keelfs.client.mount;
+
+import java.io.BufferedInputStream;
+import java.io.BufferedOutputStream;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.io.EOFException;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.List;
+import java.util.UUID;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
+import org.keelfs.base.AtomicFile;
+import org.keelfs.base.FsException;
+import org.keelfs.crypto.VolumeKeys;
+import org.keelfs.wire.proto.RestartProto.SpoolPart;
+
+/**
+ * A file in the directory "spool" of a mount's state directory (docs/design/restart.md). It is a
+ * sequence of parts, each encrypted with the volume's key and bound to its file and its position.
+ */
+record SpoolFile(Path path, VolumeKeys keys) {
+    private static final String SUFFIX = ".spool";
+    private static final int PART_BYTES_MAX = 16 << 20;
+
+    /** Receives the parts of a file in their order. */
+    interface PartSink {
+        void accept(SpoolPart part) throws IOException;
+    }
+
+    /** Produces the parts of a new file. */
+    interface PartSource {
+        void writeTo(PartSink sink) throws IOException;
+    }
+
+    /** The complete files of a state directory, the oldest first. */
+    static List<SpoolFile> all(Path stateDir, VolumeKeys keys) throws IOException {
+        if (!Files.isDirectory(directory(stateDir))) {
+            return List.of();
+        }
+        try (Stream<Path> files = Files.list(directory(stateDir))) {
+            return files.filter(file -> file.toString().endsWith(SUFFIX))
+                    .sorted()
+                    .map(file -> new SpoolFile(file, keys))
+                    .toList();
+        }
+    }
+
+    private static Path directory(Path stateDir) {
+        return stateDir.resolve("spool");
+    }
+
+    /** Writes a file, which is durable on return, and never exists in part. */
+    static SpoolFile write(Path stateDir, VolumeKeys keys, PartSource parts) throws IOException {
+        Path directory = Files.createDirectories(directory(stateDir));
+        var file =
+                new SpoolFile(
+                        directory.resolve(
+                                System.currentTimeMillis() + "-" + UUID.randomUUID() + SUFFIX),
+                        keys);
+        Path unfinished = file.path.resolveSibling(file.path.getFileName() + ".new");
+        try {
+            try (var out =
+                    new DataOutputStream(
+                            new BufferedOutputStream(Files.newOutputStream(unfinished)))) {
+                var count = new AtomicInteger();
+                PartSink sink =
+                        part -> {
+                            byte[] bytes =
+                                    keys.encrypt(
+                                            part.toByteArray(),
+                                            file.associated(count.getAndIncrement()));
+                            out.writeInt(bytes.length);
+                            out.write(bytes);
+                        };
+                parts.writeTo(sink);
+                sink.accept(SpoolPart.getDefaultInstance());
+            }
+            AtomicFile.fsync(unfinished);
+            Files.move(unfinished, file.path, StandardCopyOption.ATOMIC_MOVE);
+        } finally {
+            Files.deleteIfExists(unfinished);
+        }
+        AtomicFile.fsync(directory);
+        AtomicFile.fsync(stateDir);
+        return file;
+    }
+
+    private byte[] associated(int index) {
+        return ("keelfs spool " + path.getFileName() + " " + index)
+                .getBytes(StandardCharsets.UTF_8);
+    }
+
+    /**
+     * Reads all parts.
+     *
+     * @throws IOException if the file is damaged, or belongs to another volume
+     */
+    void read(PartSink sink) throws IOException {
+        try (var in = new DataInputStream(new BufferedInputStream(Files.newInputStream(path)))) {
+            for (int index = 0; ; index++) {
+                SpoolPart part =
+                        SpoolPart.parseFrom(
+                                decrypt(
+                                        in.readNBytes(Math.clamp(in.readInt(), 0, PART_BYTES_MAX)),
+                                        index));
+                if (part.getPartCase() == SpoolPart.PartCase.PART_NOT_SET) {
+                    return;
+                }
+                sink.accept(part);
+            }
+        } catch (EOFException e) {
+            throw new IOException("it is incomplete", e);
+        }
+    }
+
+    private byte[] decrypt(byte[] bytes, int index) throws IOException {
+        try {
+            return keys.decrypt(bytes, associated(index));
+        } catch (FsException e) {
+            throw new IOException("it is damaged or renamed, or belongs to another volume", e);
+        }
+    }
+
+    void delete() throws IOException {
+        Files.delete(path);
+        AtomicFile.fsync(path.toAbsolutePath().resolveSibling(""));
+    }
+}

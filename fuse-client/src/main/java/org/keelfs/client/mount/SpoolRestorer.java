@@ -1,0 +1,301 @@
+package org.keelfs.client.mount;
+
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.NavigableMap;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.FsException;
+import org.keelfs.base.Poll;
+import org.keelfs.base.Printable;
+import org.keelfs.client.activity.Activity;
+import org.keelfs.client.job.Jobs;
+import org.keelfs.client.job.ProcessTable;
+import org.keelfs.client.lease.KernelCache;
+import org.keelfs.client.restart.Fact;
+import org.keelfs.client.restart.MountRecord;
+import org.keelfs.client.restart.MountRecord.Facts;
+import org.keelfs.client.restart.PrivateMemory;
+import org.keelfs.client.restart.SharedPages;
+import org.keelfs.client.restart.SharedPages.DirtyPage;
+import org.keelfs.client.vfs.LostFiles.LostFile;
+import org.keelfs.model.InodeId;
+import org.keelfs.rpc.Rpcs;
+import org.keelfs.wire.AttributesCodec;
+import org.keelfs.wire.proto.MetadataProto.ClaimSessionRequest;
+import org.keelfs.wire.proto.RestartProto.ReleasedSession;
+import org.keelfs.wire.proto.RestartProto.SpoolHead;
+import org.keelfs.wire.proto.RestartProto.SpoolPart;
+import org.keelfs.wire.proto.RestartProto.SpooledFile;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Stores what earlier mounts have left in the spool (docs/design/restart.md). A second client in
+ * this process continues the session of a spool file, so that the mount need not wait for that. If
+ * the session cannot be continued, the data goes to lost+found. One thread does the work.
+ */
+final class SpoolRestorer {
+    private static final Logger LOG = LoggerFactory.getLogger(SpoolRestorer.class);
+
+    private static final Duration RETRY = Duration.ofSeconds(2);
+
+    /** A larger file becomes several in lost+found, so that it fits into the heap. */
+    private static final int LOST_SECTORS_MAX = 16_384;
+
+    private final MountConfig config;
+    private final ClientStack mount;
+    private final LostAndFound lostAndFound;
+    private final Thread thread = Thread.ofVirtual().name("keelfs-spool").unstarted(this::run);
+    private final long token = new SecureRandom().nextLong();
+
+    /** The second client, and the file that it stores. */
+    private record Continued(SpoolFile file, ClientStack client, LostAndFound lostAndFound) {}
+
+    /** Changed under this object's monitor. */
+    private volatile @Nullable Continued continued;
+
+    private volatile boolean isStopped;
+
+    SpoolRestorer(MountConfig config, ClientStack mount, LostAndFound lostAndFound) {
+        this.config = config;
+        this.mount = mount;
+        this.lostAndFound = lostAndFound;
+    }
+
+    /** Begins, and waits for at most this time. */
+    void start(Duration patience) {
+        thread.start();
+        try {
+            boolean _ = thread.join(patience);
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    /** Whether this process has changes that its record lacks. */
+    boolean isContinuingSession() {
+        return continued != null;
+    }
+
+    /** Writes a session that is not stored yet back to the spool. */
+    synchronized void stop() {
+        isStopped = true;
+        if (continued instanceof Continued now && now.client.takeover().hasSession()) {
+            continued = null;
+            try {
+                now.lostAndFound.stop();
+                var _ = new SpoolWriter(now.client.parts(), config.stateDir()).keepSession();
+                now.file.delete();
+            } catch (IOException | FsException e) {
+                LOG.error(
+                        "The next mount keeps the data of {} in lost+found: {}",
+                        now.file.path(),
+                        e.getMessage());
+            }
+        }
+    }
+
+    private void run() {
+        try {
+            for (SpoolFile file : SpoolFile.all(config.stateDir(), mount.parts().keys())) {
+                restore(file);
+            }
+        } catch (IOException e) {
+            LOG.error("The spool cannot be read: {}", e.toString());
+        }
+    }
+
+    private void restore(SpoolFile file) {
+        while (!isStopped) {
+            try {
+                if (!tryContinueSession(file)) {
+                    rescue(file);
+                }
+                return;
+            } catch (IOException e) {
+                LOG.error(
+                        "The spool file {} is kept, and not stored: {}",
+                        file.path(),
+                        e.getMessage());
+                return;
+            } catch (FsException e) {
+                LOG.warn("The spool file {} is not stored yet: {}", file.path(), e.getMessage());
+                Poll.pause(RETRY);
+            }
+        }
+    }
+
+    /** What a file contains, in the form in which a crash would have left it. */
+    private static final class Image {
+        final MountRecord record = new MountRecord(new PrivateMemory());
+        final List<SpooledFile> files = new ArrayList<>();
+        final ByteArrayOutputStream words = new ByteArrayOutputStream();
+        SpoolHead head = SpoolHead.getDefaultInstance();
+        int pages;
+
+        void add(SpoolPart part) throws IOException {
+            head = part.hasHead() ? part.getHead() : head;
+            part.getRecord().writeTo(words);
+        }
+
+        void addPages(SpoolPart part) {
+            if (part.hasFile()) {
+                var inode = new InodeId(part.getFile().getInode());
+                files.add(part.getFile().toBuilder().clearSectors().build());
+                part.getFile()
+                        .getSectorsMap()
+                        .forEach(
+                                (offset, bytes) ->
+                                        record.pages()
+                                                .write(
+                                                        new DirtyPage(
+                                                                pages++,
+                                                                inode,
+                                                                offset / SharedPages.PAGE_BYTES),
+                                                        bytes.toByteArray()));
+            }
+        }
+
+        void load(SpoolFile file) throws IOException {
+            var all = new long[words.size() / Long.BYTES];
+            ByteBuffer.wrap(words.toByteArray()).asLongBuffer().get(all);
+            record.load(all);
+            file.read(this::addPages);
+        }
+    }
+
+    private boolean tryContinueSession(SpoolFile file) throws IOException {
+        var image = new Image();
+        file.read(image::add);
+        SpoolHead head = image.head;
+        if (head.getFormat() != SpoolWriter.FORMAT) {
+            throw new IOException("a later release has written it");
+        }
+        var claim =
+                ClaimSessionRequest.newBuilder()
+                        .setSession(head.getSession())
+                        .setSequence(head.getNextCommand())
+                        .setToken(token)
+                        .build();
+        if (head.getSession() == 0
+                || !mount.parts().session().call(Rpcs.CLAIM_SESSION, _ -> claim).getClaimed()) {
+            return false;
+        }
+        image.load(file);
+        var adapter =
+                new AdapterParts(
+                        new Activity(List::of),
+                        KernelCache.NONE,
+                        new Jobs(ProcessTable.NONE, "", image.record),
+                        image.record,
+                        true);
+        ClientStack client = ClientStack.open(config, ClientKind.DAEMON, "spool", adapter);
+        Facts facts;
+        try {
+            facts = client.takeover().takeRecord(null);
+        } catch (FsException e) {
+            LOG.error("The session of {} cannot be continued: {}", file.path(), e.getMessage());
+            client.close();
+            return false;
+        }
+        for (SpooledFile each : image.files) {
+            each.getNamesList().forEach(client.parts().cache()::sawAt);
+            each.getNamesList().forEach(mount.parts().cache()::sawAt);
+            if (each.hasAttributes()) {
+                client.vfs().lostFiles().expect(AttributesCodec.decode(each.getAttributes()));
+            }
+        }
+        var claimed = new Fact.NextCommand(head.getSession(), head.getNextCommand() + 1);
+        store(
+                new Continued(
+                        file,
+                        client,
+                        new LostAndFound(client, KernelCache.NONE, config.stateDir())),
+                new Facts(Stream.concat(facts.all().stream(), Stream.of(claimed)).toList()));
+        return true;
+    }
+
+    private void store(Continued now, Facts facts) throws IOException {
+        LOG.info("Storing the changes that an earlier mount has left in {}", now.file.path());
+        ClientStack client = now.client;
+        now.lostAndFound.start();
+        continued = now;
+        client.takeover().takeOver(0, facts, ReleasedSession.getDefaultInstance(), () -> {});
+        while (!isStopped && !isStored(client)) {
+            Poll.pause(RETRY);
+        }
+        synchronized (this) {
+            if (!isStopped) {
+                continued = null;
+                now.lostAndFound.stop();
+                client.vfs().finalFlush().lost().forEach(mount.vfs()::onLostEarlier);
+                now.file.delete();
+                client.close();
+                LOG.info("The changes of the earlier mount are stored");
+            }
+        }
+    }
+
+    private static boolean isStored(ClientStack client) {
+        try {
+            client.vfs().finalFlush().flushAll();
+            return true;
+        } catch (FsException e) {
+            LOG.debug("The spool is not stored yet: {}", e.getMessage());
+            return false;
+        }
+    }
+
+    private void rescue(SpoolFile file) throws IOException {
+        List<LostFile> last = new ArrayList<>(1);
+        file.read(
+                part -> {
+                    SpooledFile spooled = part.getFile();
+                    var inode = new InodeId(spooled.getInode());
+                    if (!last.isEmpty()
+                            && (!last.getFirst().inode().equals(inode)
+                                    || last.getFirst().sectors().size() >= LOST_SECTORS_MAX)) {
+                        keep(last.removeFirst());
+                    }
+                    if (part.hasFile()) {
+                        spooled.getNamesList().forEach(mount.parts().cache()::sawAt);
+                        if (last.isEmpty()) {
+                            last.add(
+                                    new LostFile(
+                                            inode,
+                                            spooled.hasAttributes()
+                                                    ? AttributesCodec.decode(
+                                                            spooled.getAttributes())
+                                                    : null,
+                                            new TreeMap<>(),
+                                            Instant.now()));
+                        }
+                        NavigableMap<Long, byte[]> sectors = last.getFirst().sectors();
+                        spooled.getSectorsMap()
+                                .forEach(
+                                        (offset, bytes) ->
+                                                sectors.put(offset, bytes.toByteArray()));
+                    }
+                });
+        file.delete();
+    }
+
+    /** The head follows the last file, so that none is left over. */
+    private void keep(LostFile lost) {
+        LOG.error(
+                "Changes of an earlier mount are not applied to {}",
+                Printable.of(mount.path(lost.inode())));
+        mount.vfs().conflicts().add(lost.inode());
+        while (!lost.sectors().isEmpty() && !lostAndFound.tryKeep(lost)) {
+            Poll.pause(RETRY);
+        }
+    }
+}
