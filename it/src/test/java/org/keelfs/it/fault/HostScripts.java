@@ -111,6 +111,10 @@ serve() {
     }
 
     void run(String script) {
+        run(script, TIMEOUT);
+    }
+
+    void run(String script, Duration timeout) {
         var variables = new HashMap<>(cluster.environment());
         variables.put("D", cluster.directory().toString());
         variables.put("KEELFS", System.getProperty("keelfs.root") + "/scripts/keelfs");
@@ -119,7 +123,7 @@ serve() {
         String begin = "A=$D/mnt1/$N B=$D/mnt2/$N C=$D/mnt3/$N; mkdir $N $A; cd $N; sync $A\n";
         // A conflict stops the whole POSIX session, so each script gets one of its own.
         String text = "set -euo pipefail\n" + FUNCTIONS + begin + script;
-        Shell.run(directory, variables, List.of("setsid", "-w", "bash", "-c", text), TIMEOUT)
+        Shell.run(directory, variables, List.of("setsid", "-w", "bash", "-c", text), timeout)
                 .named(script)
                 .orThrow();
     }

@@ -21,27 +21,6 @@ import org.keelfs.it.cluster.Tags;
 final class MountTakeoverTest {
     private static final int RESTARTS = Integer.getInteger("keelfs.restarts", 50);
 
-    private static final String FUNCTIONS =
-            """
-            PATH=$PATH:/usr/sbin:/sbin; chmod 755 .; mkdir m
-            cleanup() { [ -z "${mounter:-}" ] || { kill $mounter; wait $mounter; }; umount -l m; }
-            restart() { exits 0 $KEELFS mount --restart ${1:-$D/mnt1}; says '^restarted '; }
-            crash() { local old=$(<$D/pid/mount1.pid); kill -9 $old; await "! grep -qs . /proc/$old/cmdline"; }
-            # Mounts on m. The supervisor is in $mounter.
-            mount_here() {
-                : >log; ${wrapper:-} $KEELFS mount "$@" $PWD/m >log 2>&1 & mounter=$!
-                await "! kill -0 $mounter || grep -q 'is mounted at' log"; kill -0 $mounter || cat log
-            }
-            # Lists the JVMs of the supervisor, but not its short-lived helpers.
-            children() {
-                local child; for child in $(</proc/$mounter/task/$mounter/children); do
-                    [[ "$(readlink /proc/$child/exe)" != */java ]] || echo $child
-                done | xargs
-            }
-            # Succeeds if the supervisor has exactly one JVM, and that is not $1.
-            has_replaced() { local now=$(children); [[ "$now" =~ ^[0-9]+$ && "$now" != "${1:-}" ]]; }
-            """;
-
     @TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS)
     static Path directory;
 
@@ -53,7 +32,7 @@ final class MountTakeoverTest {
     }
 
     private void run(String script) {
-        hosts.run(FUNCTIONS + script);
+        hosts.run(TakeoverScripts.FUNCTIONS + script);
     }
 
     @Test
@@ -132,22 +111,9 @@ final class MountTakeoverTest {
     @Test
     void manyRestartsUnderLoadCauseNoError() {
         run(
-                """
-                loop() { local i=0; until [ -e stop ]; do i=$((i + 1)); eval "$2"; done; echo $i >$1.rounds; }
-                sqlite3 $A/db 'create table t(n)'; git init -q $A/git; exec 7>$A/lock; flock 7
-                flock $B/lock touch far 7>&- & far=$!; flock $A/lock touch near 7>&- & near=$!
-                loop fio "fio --name=v --directory=$A --size=8m --rw=randwrite --bsrange=4k-256k --verify=crc32c --randseed=\\$i --fsync=64 --verify_state_save=0 >fio.log" 7>&- & jobs=($!)
-                for m in $A $B; do
-                    loop sql${m//\\//-} "sqlite3 -cmd '.timeout 120000' $m/db 'insert into t values (1)'; sleep 0.1" 7>&- & jobs+=($!)
-                done
-                loop git "seq \\$i >$A/git/f\\$((i %% 20)); git -C $A/git add .; git -C $A/git commit -qm \\$i; sleep 0.1" 7>&- & jobs+=($!)
-                for i in $(seq %d); do restart $D/mnt$((i %% 5 ? 1 : 2)) 7>&-; cat said >>pauses; done
-                touch stop; for job in ${jobs[@]}; do wait $job; done
-                [ ! -e far ]; [ ! -e near ]; exec 7>&-; wait $far; wait $near
-                is "$(sqlite3 $B/db 'pragma integrity_check; select count(*) from t' | xargs)" "ok $(($(cat sql*.rounds | paste -sd +)))"
-                git -C $B/git fsck --strict; is $(git -C $B/git rev-list --count HEAD) $(<git.rounds); is $(suspensions) 0
-                """
-                        .formatted(RESTARTS));
+                TakeoverScripts.underLoad(
+                        "for i in $(seq %d); do restart $D/mnt$((i %% 5 ? 1 : 2)); cat said >>pauses; check_load; done"
+                                .formatted(RESTARTS)));
     }
 
     @Test
