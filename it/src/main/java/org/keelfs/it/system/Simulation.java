@@ -33,6 +33,8 @@ public final class Simulation {
     private static final int CALLS_PER_ROUND = 250;
 
     /** Keeps the programs busy during a long fault, and at its end. */
+    private static final int RESTARTS_OF_MOUNTS = 3;
+
     private static final int CALLS_PER_SLICE = 30;
 
     private static final int SLICES = 3;
@@ -152,7 +154,7 @@ public final class Simulation {
             }
             VirtualTime.sleep(VirtualTime.between(random, 100 * US, 50 * MS));
             Thread second = Thread.startVirtualThread(this::maybeInjectAnother);
-            Thread third = restartsMounts ? Thread.startVirtualThread(this::restartMount) : second;
+            Thread third = restartsMounts ? Thread.startVirtualThread(this::restartMounts) : second;
             if (!tasksFirst) {
                 administrator.startTasks();
             }
@@ -192,16 +194,13 @@ public final class Simulation {
         }
     }
 
-    /** A restart holds back requests after about a second, so the programs must be busy then. */
-    private void restartMount() {
-        VirtualTime.sleep(VirtualTime.between(mountRestarts, MS, 10 * S));
-        Thread.startVirtualThread(
-                () -> {
-                    VirtualTime.sleep(S - VirtualTime.between(mountRestarts, MS, 200 * MS));
-                    applications.allow(3 * CALLS_PER_SLICE);
-                });
-        applications.allow(CALLS_PER_SLICE);
-        faults.restartRandomMount(mountRestarts);
+    /** Replaces the processes of mounts while their programs are busy. */
+    private void restartMounts() {
+        for (int i = 0; i < RESTARTS_OF_MOUNTS; i++) {
+            VirtualTime.sleep(VirtualTime.between(mountRestarts, MS, 10 * S));
+            applications.allow(2 * CALLS_PER_SLICE);
+            faults.restartRandomMount(mountRestarts);
+        }
     }
 
     private void maybeInjectAnother() {

@@ -54,6 +54,10 @@ record MountShell(UserProcess process) {
         return process.mkdir(parent(path), name(path));
     }
 
+    void rename(String from, String to) {
+        process.rename(parent(from), name(from), parent(to), name(to), 0);
+    }
+
     void remove(String path) {
         process.remove(parent(path), name(path), false);
     }

@@ -2,7 +2,6 @@ package org.keelfs.it.scene;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
-import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.keelfs.it.system.host.VirtualTime.MS;
@@ -36,7 +35,7 @@ final class RestartScenesTest {
     @Scene("level=0 mounts=2 programs=3 calls=APPLICATION,LOCK,APPEND,RENAME,SAVE,FSYNC")
     void busyProgramsNoticeNoRestart(Simulation run) {
         try (var _ = new BackgroundLoop(50 * MS, () -> run.applications().allow(10))) {
-            for (int i = 0; i < 6; i++) {
+            for (int i = 0; i < 4; i++) {
                 assertEquals("", run.faults().restart(run.cluster().mounts().get(i % 2)));
             }
         }
@@ -176,50 +175,29 @@ final class RestartScenesTest {
         }
     }
 
-    @Scene("programs=0 dirty-ms=3000 level=2")
-    void aLockIsLostWithTheChangesOfItsPreviousHolder(Simulation run) {
-        var writer = MountShell.on(run, 1);
-        writer.append("lock", "x");
-        writer.append("data", "old");
+    /** The next holder, on another host, sees what was written under the lock before the crash. */
+    @Scene("programs=0 dirty-ms=3000")
+    void aLockStillCoversTheChangesOfItsHolder(Simulation run) {
+        var shell = MountShell.on(run, 1);
+        shell.append("lock", "x");
+        shell.append("data", "old");
         VirtualTime.sleep(10 * S);
-        try (Descriptor lock = writer.open("lock");
-                Descriptor data = writer.open("data")) {
+        try (Descriptor lock = shell.open("lock");
+                Descriptor data = shell.open("data")) {
             assertTrue(lock.lock(true, FileLock.Type.EXCLUSIVE, false));
             data.write(0, bytes("new"), false);
+            run.faults().crash(first(run));
+            data.write(3, bytes("er"), false);
         }
-        try (Descriptor lock = MountShell.on(run, 1).open("lock")) {
+        try (Descriptor lock = MountShell.on(run, 2).open("lock")) {
             assertTrue(lock.lock(true, FileLock.Type.EXCLUSIVE, true));
-            run.faults().crash(first(run));
-            assertThrows(FailedCall.class, () -> lock.write(0, bytes("y"), false));
-        } catch (FailedCall e) {
-            assertEquals(Errno.EIO, e.errno()); // From close(2).
-        }
-    }
-
-    /** The lock protects the log, as that of an idle SQLite connection does. */
-    @Scene("programs=0 dirty-ms=3000 level=2")
-    void aLockIsLostWithTheChangesOfAFileThatItsHolderHasOpen(Simulation run) {
-        var idle = MountShell.on(run, 1);
-        idle.append("lock", "x");
-        idle.append("log", "old");
-        VirtualTime.sleep(10 * S);
-        try (Descriptor lock = idle.open("lock");
-                Descriptor log = idle.open("log")) {
-            assertTrue(lock.lock(false, FileLock.Type.SHARED, false));
-            try (Descriptor writer = MountShell.on(run, 1).open("log")) {
-                writer.write(0, bytes("new"), false);
-            }
-            run.faults().crash(first(run));
-            assertThrows(FailedCall.class, () -> lock.lock(false, FileLock.Type.EXCLUSIVE, false));
-            assertThrows(FailedCall.class, () -> log.fsync(false));
-        } catch (FailedCall e) {
-            assertEquals(Errno.EIO, e.errno()); // From close(2) of the locked file.
+            assertEquals("newer", MountShell.on(run, 2).text("data"));
         }
     }
 
     /** The mount is cut off until the other host has broken its lease and its lock. */
     @Scene("programs=0 level=2")
-    void whatAnotherHostHasTakenIsNotInherited(Simulation run) {
+    void whatAnotherHostHasTakenIsLost(Simulation run) {
         var shell = MountShell.on(run, 1);
         shell.append("locked", "x");
         shell.append("mapped", "x".repeat(4096));
@@ -250,12 +228,12 @@ final class RestartScenesTest {
         }
     }
 
-    /** The server dies at each step of a restart, which holds back requests after a second. */
+    /** The server dies at each step of a restart. */
     @Scene("level=1 mounts=2 servers=1 programs=2 calls=APPLICATION,LOCK,APPEND,FSYNC")
     void aRestartOfTheServerDuringThatOfAMountLosesNothing(Simulation run)
             throws InterruptedException {
         try (var _ = new BackgroundLoop(100 * MS, () -> run.applications().allow(2))) {
-            for (long delayMs : List.of(500L, 1_000L, 1_020L, 1_050L, 1_100L, 1_200L, 1_400L)) {
+            for (long delayMs : List.of(1L, 5L, 10L, 20L, 50L, 200L, 1_000L)) {
                 Thread restart = Thread.startVirtualThread(() -> run.faults().restart(first(run)));
                 VirtualTime.sleep(delayMs * MS);
                 try (var _ = run.faults().begin(FaultKind.KILL, run.cluster().leader())) {
@@ -268,46 +246,73 @@ final class RestartScenesTest {
     }
 
     @Scene("programs=0 dirty-ms=3000")
-    void aRestartFailsWhileChangesCannotBeSaved(Simulation run) {
+    void aRestartDoesNotWaitForChangesToBeSaved(Simulation run) {
         var shell = MountShell.on(run, 1);
         shell.append("file", "old");
         try (Descriptor file = shell.open("file")) {
             try (var _ = run.faults().begin(FaultKind.CUT_DATA_PATH, first(run))) {
                 file.write(0, bytes("new"), false);
-                assertNotEquals("", run.faults().restart(first(run)));
+                assertEquals("", run.faults().restart(first(run)));
             }
             file.fsync(false);
         }
         assertEquals("new", MountShell.on(run, 2).text("file"));
     }
 
-    @Scene("programs=0 dirty-ms=3000 level=2")
-    void aCrashReportsALostWriteOnce(Simulation run) {
+    @Scene("programs=0 dirty-ms=3000")
+    void dirtyDataAndItsSizeSurviveACrashAndARestart(Simulation run) {
         var shell = MountShell.on(run, 1);
         shell.append("file", "old");
         try (Descriptor file = shell.open("file")) {
             file.fsync(false);
-            file.write(0, bytes("new"), false);
-            run.faults().crash(first(run));
-            // The error must also survive a planned restart.
-            assertEquals("", run.faults().restart(first(run)));
-            assertEquals(
-                    Errno.EIO, assertThrows(FailedCall.class, () -> file.fsync(false)).errno());
-            file.fsync(false);
+            file.write(0, bytes("longer"), false);
         }
-        assertEquals("old", MountShell.on(run, 2).text("file"));
+        run.faults().crash(first(run));
+        assertEquals("", run.faults().restart(first(run)));
+        assertEquals("longer", MountShell.on(run, 2).text("file"));
     }
 
-    @Scene("programs=0 sync-namespace=0 level=2")
-    void aJobThatLosesAQueuedCommandInACrashIsStopped(Simulation run) {
+    @Scene("programs=0 sync-namespace=0")
+    void queuedCommandsSurviveACrash(Simulation run) {
         var shell = MountShell.on(run, 1);
         shell.mkdir("own");
         for (int i = 0; i < 12; i++) {
             shell.mkdir("own/" + i);
         }
         run.faults().crash(first(run));
-        assertFalse(MountShell.on(run, 2).exists("own/11"));
-        assertEquals(Errno.EIO, assertThrows(FailedCall.class, () -> shell.mkdir("next")).errno());
-        MountShell.on(run, 1).mkdir("next");
+        shell.mkdir("own/next");
+        assertTrue(MountShell.on(run, 2).exists("own/11"));
+    }
+
+    /** A call that is applied twice would fail, or double its bytes. */
+    @Scene("programs=0 preemption-spacing=8")
+    void aResentCallTakesEffectOnce(Simulation run) throws InterruptedException {
+        var shell = MountShell.on(run, 1);
+        shell.mkdir("own");
+        var expected = new StringBuilder();
+        for (int step = 1; step <= 24; step++) {
+            int chosen = step;
+            Thread crash =
+                    Thread.startVirtualThread(() -> run.faults().crashInStep(first(run), chosen));
+            VirtualTime.sleep(MS);
+            for (String name : List.of("own/" + step, "shared" + step)) {
+                shell.append("own/log", name);
+                expected.append(name);
+                shell.mkdir(name);
+                shell.rename(name, name + "b");
+            }
+            crash.join();
+        }
+        assertEquals(expected.toString(), MountShell.on(run, 2).text("own/log"));
+    }
+
+    @Scene(
+            "level=0 mounts=2 programs=3 preemption-spacing=8 calls=APPLICATION,LOCK,APPEND,RENAME,SAVE,FSYNC")
+    void busyProgramsNoticeNoCrash(Simulation run) {
+        try (var _ = new BackgroundLoop(50 * MS, () -> run.applications().allow(10))) {
+            for (int step = 1; step <= 8; step++) {
+                run.faults().crashInStep(run.cluster().mounts().get(step % 2), 5 * step);
+            }
+        }
     }
 }

@@ -12,6 +12,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.it.system.host.Choices;
 import org.keelfs.it.system.host.Journal;
+import org.keelfs.it.system.host.Preemption;
 import org.keelfs.it.system.host.SeededScheduler;
 import org.keelfs.it.system.host.VirtualHost;
 import org.keelfs.it.system.host.VirtualNetwork;
@@ -264,7 +265,16 @@ public final class FaultInjector {
         }
     }
 
-    /** Kills the process of a mount, and returns when another one has taken over. */
+    /** Like {@link #crash(MountHost)}, but in the middle of one of the process's next steps. */
+    public void crashInStep(MountHost mount, int step) {
+        Preemption.stopAfter(mount.process(), step, S);
+        crash(mount);
+    }
+
+    /**
+     * Kills the process of a mount, and returns when another one has taken over. This excuses no
+     * error.
+     */
     public void crash(MountHost mount) {
         crash(mount, Long.MAX_VALUE);
     }
@@ -273,14 +283,14 @@ public final class FaultInjector {
      * Like {@link #crash(MountHost)}, but also kills the successor if it needs more than this time.
      */
     public void crash(MountHost mount, long againAfterNs) {
-        try (Injected _ = beginCustom(FaultKind.PAUSE, mount, () -> {})) {
+        try (Injected _ = beginCustom(FaultKind.RESET, mount, () -> {})) {
             mount.mounted().replace(againAfterNs);
         }
     }
 
     /**
-     * Restarts a random mount, if the faults in progress allow it. At level 2 its process may crash
-     * instead, or one of its processes may crash during the restart.
+     * Restarts a random mount, if the faults in progress allow it. Its process may crash instead,
+     * or one of its processes may crash during the restart.
      */
     public void restartRandomMount(SplittableRandom chance) {
         MountHost mount = cluster.mounts().get(chance.nextInt(cluster.mounts().size()));
@@ -288,7 +298,7 @@ public final class FaultInjector {
         if (!mount.isMounted() || own.stream().anyMatch(each -> each.kind.kills())) {
             return;
         }
-        if (level < 2 || oneWriter || !own.isEmpty() || chance.nextBoolean()) {
+        if (chance.nextInt(4) == 0) {
             boolean isCalm = count == 0 || calmSinceNs() < VirtualTime.now() - 30 * S;
             int faultsBefore = count;
             String failure = restart(mount);
@@ -298,15 +308,16 @@ public final class FaultInjector {
                     () -> mount + ": " + failure);
             return;
         }
-        try (Injected _ = beginCustom(FaultKind.PAUSE, mount, () -> {})) {
-            if (chance.nextBoolean()) {
-                var _ = mount.mounted().restart(chance.nextLong(S, 1_500 * MS));
+        try (Injected _ = beginCustom(FaultKind.RESET, mount, () -> {})) {
+            long againNs =
+                    chance.nextBoolean()
+                            ? Long.MAX_VALUE
+                            : VirtualTime.between(chance, 100 * US, S);
+            if (chance.nextInt(4) == 0) {
+                var _ = mount.mounted().restart(VirtualTime.between(chance, MS, S));
             } else {
-                mount.mounted()
-                        .replace(
-                                chance.nextBoolean()
-                                        ? Long.MAX_VALUE
-                                        : VirtualTime.between(chance, MS, 9 * S));
+                Preemption.stopAfter(mount.process(), chance.nextInt(1, 40), S);
+                mount.mounted().replace(againNs);
             }
         }
     }

@@ -186,7 +186,7 @@ final class MountProcesses {
                 .forEach(VirtualProcess::kill);
         kernel.onDaemonDied();
         journal.add(host + (handover == null ? " has crashed" : " has released its session"));
-        VirtualTime.sleep(VirtualTime.between(random, MS, 500 * MS));
+        VirtualTime.sleep(VirtualTime.between(random, MS, 2 * S));
         Daemon next = ready == null ? openPatiently() : ready;
         serving = next;
         var done = new CompletableFuture<Void>();

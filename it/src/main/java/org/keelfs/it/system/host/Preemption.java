@@ -4,6 +4,7 @@ import static org.keelfs.it.system.host.VirtualTime.US;
 
 import java.util.Arrays;
 import java.util.SplittableRandom;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.it.system.jdk.JdkHooks;
 
 /**
@@ -23,11 +24,28 @@ public final class Preemption {
     private static int slowOneIn;
     private static long slowMaxNs;
 
+    private static @Nullable VirtualProcess victim;
+    private static int stepsLeft;
+
     private Preemption() {}
+
+    /**
+     * Stops all threads of a process in the middle of what they are doing, so that the caller can
+     * kill it there. An idle process keeps running.
+     *
+     * @param steps the number of its chosen preemption points until then
+     */
+    public static void stopAfter(VirtualProcess process, int steps, long waitMaxNs) {
+        victim = process;
+        stepsLeft = steps;
+        VirtualTime.await(waitMaxNs, process::isPaused);
+        victim = null;
+    }
 
     static void disable() {
         Arrays.fill(PASSES_LEFT, Integer.MAX_VALUE);
         slowOneIn = 0;
+        victim = null;
     }
 
     /**
@@ -75,7 +93,10 @@ public final class Preemption {
         SplittableRandom random = scheduler.random();
         int times = ++TIMES_CHOSEN[site];
         PASSES_LEFT[site] = random.nextInt(spacing * times);
-        if (times > 1 || random.nextInt(spacing) == 0) {
+        if (victim != null && victim.equals(SeededScheduler.runningProcess()) && --stepsLeft == 0) {
+            victim.setPaused(true);
+            scheduler.stall(0);
+        } else if (times > 1 || random.nextInt(spacing) == 0) {
             scheduler.stall(
                     random.nextBoolean() ? 0 : VirtualTime.between(random, 5 * US, stallMaxNs));
         }
