@@ -1,7 +1,6 @@
 package org.keelfs.lock;
 
 import org.keelfs.base.Invariant;
-import org.keelfs.model.SessionId;
 
 /**
  * A held or requested lock on a range of bytes.
@@ -27,16 +26,6 @@ public record RangeLock(LockOwner owner, boolean exclusive, long start, long end
                 && start <= other.end
                 && other.start <= end
                 && !owner.equals(other.owner);
-    }
-
-    /** The same lock, held by the same process or open file in another session. */
-    public RangeLock in(SessionId session) {
-        return new RangeLock(
-                new LockOwner(session, owner.kind(), owner.number()),
-                exclusive,
-                start,
-                end,
-                process);
     }
 
     RangeLock from(long newStart) {

@@ -7,7 +7,6 @@ import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Predicate;
-import java.util.stream.Stream;
 import org.keelfs.base.FsException;
 import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.Call;
@@ -123,11 +122,6 @@ public final class UnlinkGrace {
         if (state == null || !state.handles.isPinned()) {
             overtaken.add(inode);
         }
-    }
-
-    /** The closed files for which an unpin has yet to be sent. */
-    public List<InodeId> awaitingUnpin() {
-        return Stream.concat(overtaken.stream(), closed.stream()).toList();
     }
 
     /** Records that this mount has removed the last link of a pinned file. Takes no lock. */

@@ -12,9 +12,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.base.RankedLock;
 import org.keelfs.base.WaitRank;
 import org.keelfs.client.lease.TimeSlices.Slice;
-import org.keelfs.client.restart.Fact;
 import org.keelfs.client.restart.MountRecord;
-import org.keelfs.client.restart.MountRecord.Cell;
 import org.keelfs.lease.LeaseHolder;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.InodeId;
@@ -88,13 +86,10 @@ final class LeaseEntry implements AutoCloseable {
     /** Number of times that a suspension of the session has broken the lease. */
     final AtomicInteger breaks = new AtomicInteger();
 
-    private final InodeId inode;
-    private final Cell recorded;
-    private Fact.@Nullable Lease fact;
+    private final RecordedLease recorded;
 
     LeaseEntry(InodeId inode, MountRecord record) {
-        this.inode = inode;
-        this.recorded = record.cell();
+        this.recorded = new RecordedLease(inode, record);
     }
 
     /** Locks this entry, until {@link #close}. */
@@ -110,24 +105,8 @@ final class LeaseEntry implements AutoCloseable {
         lock.unlock();
     }
 
-    /** A successor may rely on the lease until its return is sent. */
-    private void updateRecord() {
-        LeaseMode held = holder.mode();
-        if (held == LeaseMode.NONE || held == LeaseMode.PERMISSIONS) {
-            fact = null;
-            recorded.clear();
-            return;
-        }
-        LeaseMode mode = holder.isReturnSent() ? LeaseMode.NONE : held;
-        long generation = holder.isGrantPending() ? 0 : holder.generation();
-        if (fact == null || fact.mode() != mode || fact.generation() != generation) {
-            fact = new Fact.Lease(inode, mode, generation);
-            recorded.set(fact);
-        }
-    }
-
     private void publish() {
-        updateRecord();
+        recorded.update(holder);
         usable = holder.usable();
         if (holder.mode() == LeaseMode.NONE) {
             gaps.incrementAndGet();
@@ -259,7 +238,6 @@ final class LeaseEntry implements AutoCloseable {
     void awaitChange(long leftNs, long maxNs, InodeId inode) {
         publish();
         try {
-
             if (leftNs <= 0) {
                 throw new FsException(Errno.EIO, inode + ": no lease within the deadline");
             }

@@ -5,7 +5,6 @@ import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
@@ -229,11 +228,17 @@ public final class SessionTakeover {
         parts.session()
                 .execute(
                         () -> {
-                            LockSupport.parkNanos(SETTLED.toNanos());
-                            record.onSettled();
-                            onSettled.run();
-                            LockSupport.parkNanos(RESENT.toNanos());
-                            parts.receipts().forgetInherited();
+                            try {
+                                Poll.pause(SETTLED);
+                                record.onSettled();
+                                onSettled.run();
+                                Poll.pause(RESENT);
+                                parts.receipts().forgetInherited();
+                            } catch (FsException e) {
+                                LOG.debug(
+                                        "The process ends soon after its takeover: {}",
+                                        e.getMessage());
+                            }
                         });
     }
 

@@ -45,35 +45,11 @@ final class FactCodec {
                     words(1, f.pid(), f.restarts(), f.crashes(), f.sinceMs(), f.crashedMs());
             case Fact.Identity f -> words(2, f.high(), f.low());
             case Fact.Exported _ -> words(3);
-            case Fact.OpenHandle f ->
-                    words(
-                            4,
-                            f.handle(),
-                            f.inode().value(),
-                            f.flags(),
-                            bit(f.cached()),
-                            f.job(),
-                            f.errorsSeen());
+            case Fact.OpenHandle f -> encodeHandle(f);
             case Fact.ListingEnd f -> words(5, f.handle(), f.position());
-            case Fact.HeldLock(long handle, int job, LockOwner owner, long sinceNs) ->
-                    words(
-                            6,
-                            handle,
-                            job,
-                            owner.session().value(),
-                            flags(owner),
-                            owner.number(),
-                            sinceNs);
+            case Fact.HeldLock f -> encodeHolder(f);
             case Fact.LostLock f -> words(7, f.handle());
-            case Fact.WriteError f ->
-                    words(
-                            10,
-                            f.inode().value(),
-                            f.last().number(),
-                            f.count(),
-                            f.told(),
-                            f.toldToOthers(),
-                            f.toldToOwner());
+            case Fact.WriteError f -> encodeError(f);
             case Fact.KnownJob f -> words(11, f.job(), f.parent());
             case Fact.StartedBy f -> words(12, f.process(), f.job());
             case Fact.JobStop f -> words(13, f.job(), f.handle());
@@ -127,6 +103,40 @@ final class FactCodec {
                             stamp.session());
             case Fact.InDoubt f -> words(42, f.request());
         };
+    }
+
+    private static long[] encodeHandle(Fact.OpenHandle f) {
+        return words(
+                4,
+                f.handle(),
+                f.inode().value(),
+                f.flags(),
+                bit(f.cached()),
+                f.job(),
+                f.errorsSeen());
+    }
+
+    private static long[] encodeHolder(Fact.HeldLock f) {
+        LockOwner owner = f.owner();
+        return words(
+                6,
+                f.handle(),
+                f.job(),
+                owner.session().value(),
+                flags(owner),
+                owner.number(),
+                f.sinceNs());
+    }
+
+    private static long[] encodeError(Fact.WriteError f) {
+        return words(
+                10,
+                f.inode().value(),
+                f.last().number(),
+                f.count(),
+                f.told(),
+                f.toldToOthers(),
+                f.toldToOwner());
     }
 
     private static long[] words(long... words) {

@@ -23,7 +23,6 @@ import org.keelfs.model.InodeId;
 final class CloseOperations {
     private final Leases leases;
     private final FileData data;
-
     private final InodeAccess access;
     private final Handles handles;
     private final UnlinkGrace kept;
@@ -49,7 +48,6 @@ final class CloseOperations {
         this.waits = waits;
         this.leases = parts.leases();
         this.data = parts.data();
-
         this.access = parts.access();
         this.handles = handles;
         this.kept = kept;
