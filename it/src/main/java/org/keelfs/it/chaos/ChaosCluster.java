@@ -153,6 +153,15 @@ final class ChaosCluster {
         note(cluster.restartMount(number).orThrow().strip());
     }
 
+    /** On a busy host, the takeover may outlast the mount's leases. */
+    void crashMount(int number) {
+        withoutConflicts(
+                () -> {
+                    note("the process of mount%d is killed".formatted(number));
+                    cluster.crashMount(number);
+                });
+    }
+
     /** Kills the leading metadata server and starts it, and waits until all members are back. */
     void restartMetadataServer() {
         String leader = leader();

@@ -187,6 +187,12 @@ enum ChaosFault {
             cluster.start(List.of(choice.node()));
         }
     },
+    CRASH("the process of a mount is killed, and another one takes over") {
+        @Override
+        void inject(ChaosCluster cluster, Choice choice) {
+            cluster.crashMount(1 + choice.random().nextInt(ChaosCluster.MOUNTS));
+        }
+    },
     UNPLUG("all mounts are cut off for up to 70 s, and miss a failover") {
         @Override
         void inject(ChaosCluster cluster, Choice choice) {

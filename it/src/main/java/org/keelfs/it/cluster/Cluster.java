@@ -461,6 +461,15 @@ public final class Cluster implements AutoCloseable {
                 "keelfs", List.of("mount", "--restart", mount(number).toString()), UP_TIMEOUT);
     }
 
+    /** Kills only the process of a mount, counted from 1. Returns when its successor serves it. */
+    public void crashMount(int number) {
+        String script =
+                "kill -KILL $pid; while grep -qs . /proc/$pid/cmdline; do sleep 0.01; done; stat -f \"$point\"";
+        String pid = Long.toString(pid("mount" + number).orElseThrow());
+        Shell.bash(root, Map.of("pid", pid, "point", mount(number).toString()), script, UP_TIMEOUT)
+                .orThrow();
+    }
+
     /**
      * Stops a part with SIGSTOP, so that its connections stay open but it does not respond. Returns
      * when all its threads have stopped.

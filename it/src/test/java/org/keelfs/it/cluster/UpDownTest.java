@@ -242,21 +242,21 @@ final class UpDownTest {
 
     @Test
     @Tag(Tags.FAULTS)
-    void downReturnsWithinAMinuteAndNamesWhatItCannotSave() {
+    void downReturnsWithinAMinuteAndUpStoresWhatItCouldNotSave() {
         cluster.shell("echo base > base; sync -d base", SHELL).orThrow();
         for (String node : List.of("node1", "node2", "node3")) {
             cluster.kill9(node);
         }
-        cluster.shell("echo lost > never-saved", SHELL).orThrow();
+        cluster.shell("echo kept > not-saved", SHELL).orThrow();
         long start = System.nanoTime();
         Shell.Result down = cluster.tryDown();
         long seconds = TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - start);
         assertTrue(seconds < 60, seconds + " s");
         assertEquals(3, down.exitCode(), down::toString);
-        assertTrue(down.errors().contains("never-saved"), down::toString);
+        assertTrue(down.errors().contains("not-saved"), down::toString);
         assertEquals(List.of(), cluster.mounted());
         cluster.up();
-        assertEquals("base\n", cluster.shell("cat base", SHELL).orThrow());
+        assertEquals("base\nkept\n", cluster.shell("cat base not-saved", SHELL).orThrow());
     }
 
     @Test

@@ -114,8 +114,9 @@ final class ChaosTest {
 
     @Test
     void nothingIsLostWhileMountsAreSilent() throws IOException {
-        String said = chaos("--minutes 0 --metadata 3 --faults sleep,unplug".split(" ")).orThrow();
-        assertTrue(said.contains("Nothing is lost after 2 faults"), said);
+        String said =
+                chaos("--minutes 0 --metadata 3 --faults sleep,crash,unplug".split(" ")).orThrow();
+        assertTrue(said.contains("Nothing is lost after 3 faults"), said);
         assertNothingIsLeft();
     }
 

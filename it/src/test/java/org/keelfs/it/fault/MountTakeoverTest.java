@@ -117,7 +117,7 @@ final class MountTakeoverTest {
     }
 
     @Test
-    void aSuccessorThatCannotStartHarmsNothing() {
+    void aRestartNeedsAWorkingSuccessorButNoStorageNodes() {
         run(
                 """
                 cp $D/secret/volume.pass pass; chmod 600 pass
@@ -126,38 +126,43 @@ final class MountTakeoverTest {
                 echo wrong >pass; exits 1 $KEELFS mount --restart m; says 'was not restarted: .*password'
                 cp $D/secret/volume.pass pass; echo 'noexec: true' >>m.yaml
                 exits 1 $KEELFS mount --restart m; says 'needs a new mount'; sed -i '$d' m.yaml
-                signal STOP node1 node2; echo unsaved >&7
-                exits 1 $KEELFS mount --restart m; says 'have not stored all changes'; signal CONT node1 node2
                 await '[ "$(children)" = $old ]'; exits 1 flock -n $B/f true
-                restart m; is "$(<$B/f)" unsaved; exec 7>&-
+                signal STOP node1 node2; echo unsaved >&7; restart m; signal CONT node1 node2
+                is "$(<$B/f)" unsaved; exits 1 flock -n $B/f true; exec 7>&-
                 $KEELFS umount m; wait $mounter
                 """);
     }
 
     @Test
-    void aCrashIsReportedToThoseWhoLoseSomething() {
+    void aCrashKeepsUnsyncedDataAndQueuedChanges() {
         run(
                 """
-                echo synced >$A/read; echo base >$A/log; sync $A/read $A/log; exec 8<$A/read
-                setsid -w python3 - $A <<'END' & writer=$!
-                import errno, os, sys, time
-                log = os.open(sys.argv[1] + "/log", os.O_WRONLY | os.O_APPEND); os.write(log, b"lost")
-                open("ready", "w")
-                while not os.path.exists("go"): time.sleep(0.05)
-                try: os.mkdir(sys.argv[1] + "/next"); sys.exit("no error")
-                except OSError as e: sys.exit(e.errno != errno.EIO)
-                END
-                await '[ -e ready ]'; crash
-                is "$(cat <&8)" synced; touch go; wait $writer
-                is "$(<$B/log) $(<$A/log)" 'base base'; exits 3 $KEELFS sync $A; exits 0 $KEELFS sync $A
-                await "grep -q 'lost in the crash: /$N/log' $D/log/mount1.log"; shows '^crash: .*mnt1 .* 1 file may have lost'
+                echo synced >$A/read; echo base >$A/log; seq 50000 | tee expected >$A/source; mkdir $A/d; sync $A/* $A
+                signal STOP node1 node2 node3; unsent ">>$A/log" more; gzip -k $A/source
+                signal STOP metadata1; mkdir $A/d/one; mv $A/d/{one,two}; crash; signal CONT metadata1 node1 node2 node3
+                is "$(<$A/read)" synced; rm $A/source; exits 0 $KEELFS sync $A
+                zcat $B/source.gz | cmp - expected; is "$(xargs <$B/log) $(ls $B/d)" 'base more two'
+                shows '^crash: .*mnt1 .*no change was lost'
                 echo new >$B/read; is "$(<$A/read)" new; restart
                 """);
     }
 
-    /** SQLite rebuilds its shared memory file after a crash, and never calls fsync(2) on it. */
     @Test
-    void aDatabaseCanBeOpenedAgainAfterItsWriterHasLostChanges() {
+    void aHungProcessIsReplaced() {
+        run(
+                """
+                KEELFS_HANG_SECONDS=30 mount_here main --dir $D -o dirty-age=600s; old=$(children)
+                unsent ">m/$N/f" one; kill -STOP $old; timeout -s KILL 120 sh -c "echo two >>m/$N/f"
+                has_replaced $old; grep -q "process $old does not respond" log; is "$(<$B/f)" onetwo
+                # A process that waits for the servers does not hang.
+                old=$(children); signal STOP node1 node2 node3
+                echo three | dd of=m/$N/f conv=fsync status=none & writer=$!
+                sleep 35; signal CONT node1 node2 node3; wait $writer; is $(children) $old
+                """);
+    }
+
+    @Test
+    void aDatabaseKeepsItsUnsyncedCommits() {
         run(
                 """
                 mount_here main --dir $D; A=$PWD/m/$N
@@ -168,10 +173,10 @@ final class MountTakeoverTest {
                 db.executescript("pragma synchronous=off; insert into t values (2)")
                 open("ready", "w"); time.sleep(600)
                 END
-                await '[ -e ready ]'; kill -9 $(children); stat -f m >/dev/null; await 'grep -q db-shm log'
+                await '[ -e ready ]'; kill -9 $(children); stat -f m >/dev/null
                 kill $writer; wait $writer || true
-                is "$(setsid -w sqlite3 $A/db 'pragma integrity_check; select min(n) from t' | xargs)" 'ok 1'
-                $KEELFS umount --force m || true; wait $mounter || true
+                is "$(setsid -w sqlite3 $A/db 'pragma integrity_check; select sum(n) from t' | xargs)" 'ok 3'
+                $KEELFS umount m; wait $mounter
                 """);
     }
 
@@ -212,16 +217,16 @@ final class MountTakeoverTest {
 
     /** The append waits for the storage nodes when the process dies, and is resent. */
     @Test
-    void aChangeInProgressIsNotAppliedTwice() {
+    void aChangeInProgressIsAppliedOnce() {
         run(
                 """
                 echo base >$A/f; sync $A/f; head -c 1M /dev/urandom >$B/big; sync $B/big; exec 7<$A/big
                 signal STOP node1 node2 node3
-                setsid -w python3 -c "import os; os.write(os.open('$A/f', os.O_WRONLY | os.O_APPEND | os.O_DSYNC), b'x')" 2>said & writer=$!
+                setsid -w python3 -c "import os; os.write(os.open('$A/f', os.O_WRONLY | os.O_APPEND | os.O_DSYNC), b'x')" & writer=$!
                 cat <&7 >copy & reader=$!
                 sleep 2; crash; signal CONT node1 node2 node3
-                if wait $writer; then exit 1; fi; says 'Input/output error'; wait $reader; cmp copy $B/big
-                [[ "$(xargs <$B/f)" =~ ^base( x)?$ ]]; $KEELFS sync $A 2>/dev/null || true
+                wait $writer; wait $reader; cmp copy $B/big
+                is "$(xargs <$B/f)" 'base x'; exits 0 $KEELFS sync $A
                 """);
     }
 
@@ -237,25 +242,52 @@ final class MountTakeoverTest {
     }
 
     @Test
-    void aLossIsReportedAlthoughTheMountEndsOrCrashesAgainDuringItsRecovery() {
+    void nothingIsLostIfTheMountEndsOrCrashesAgainDuringItsTakeover() {
         run(
                 """
-                lose() {
-                    signal STOP node1 node2 node3; setsid -w sh -c "echo lost >>m/$N/$1"
+                write_and_crash() {
+                    signal STOP node1 node2 node3; echo kept >>m/$N/$1
                     old=$(children); kill -9 $old; signal CONT node1 node2 node3; await "has_replaced $old"
                 }
                 touch $A/{umount,signal,twice}; sync $A
-                mount_here main --dir $D; lose umount; exits 3 $KEELFS umount m; wait $mounter || true; grep -q "crash: /$N/umount" log
-                mount_here main --dir $D; lose signal; kill $mounter; exits 3 wait $mounter; grep -q "crash: /$N/signal" log
-                mount_here main --dir $D; lose twice; sleep 5; kill -9 $(children); await "grep -q 'crash: /$N/twice' log"
-                python3 - m/$N/mapped <<'END' & mapper=$!
+                mount_here main --dir $D; write_and_crash umount; exits 0 $KEELFS umount m; wait $mounter
+                mount_here main --dir $D; write_and_crash signal; kill $mounter; wait $mounter
+                mount_here main --dir $D; write_and_crash twice; sleep 2; kill -9 $(children); ls m; $KEELFS umount m; wait $mounter
+                is "$(cat $B/{umount,signal,twice} | xargs)" 'kept kept kept'
+                """);
+    }
+
+    @Test
+    void aConflictDuringACrashIsReported() {
+        run(
+                """
+                mount_here main --dir $D
+                setsid -w python3 - m/$N/mapped <<'END' & mapper=$!
                 import mmap, os, sys, time
                 file = os.open(sys.argv[1], os.O_CREAT | os.O_RDWR); os.write(file, bytes(4096)); os.fsync(file)
-                pages = mmap.mmap(file, 4096); pages[:3] = b"new"; open("ready", "w"); time.sleep(600)
+                pages = mmap.mmap(file, 4096); pages[:3] = b"new"; open("ready", "w")
+                while not os.path.exists("go"): time.sleep(0.05)
+                try: os.fsync(file); sys.exit("no error")
+                except OSError as e: sys.exit(e.strerror != "Input/output error")
                 END
                 await '[ -e ready ]'; kill -STOP $(children); echo other 1<>$B/mapped; kill -9 $(children) # The lease is broken.
-                shows "/m crashed at .*3 crashes so far.* 2 files may have lost"
-                kill $mapper; wait $mapper || true; exits 3 $KEELFS umount m; wait $mounter || true
+                stat -f m >/dev/null; touch go; wait $mapper; is "$(head -qn 1 {m/$N,$B}/mapped | xargs)" 'other other'
+                $KEELFS umount m; wait $mounter
+                """);
+    }
+
+    @Test
+    void aStateThatCrashesEverySuccessorEndsTheMountAndGoesToLostAndFound() {
+        run(
+                """
+                mount_here main --dir $D -o dirty-age=600s; : >m/$N/hopeless; sync m/$N/hopeless; unsent ">>m/$N/hopeless" kept
+                signal STOP metadata1; old=$(children); kill -9 $old
+                for i in 1 2 3; do
+                    await "has_replaced $old"; old=$(children); await "grep -qs keelfs-takeover /proc/$old/task/*/comm"; kill -9 $old
+                done
+                signal CONT metadata1; exits 3 wait $mounter; exits 1 stat -f m; says 'not connected'
+                mount_here main --dir $D; await 'grep -qs kept $D/mnt2/lost+found/*/*'; is "$(<$B/hopeless)" ''
+                $KEELFS umount m; wait $mounter; rm -r $D/mnt2/lost+found
                 """);
     }
 
@@ -284,12 +316,12 @@ final class MountTakeoverTest {
                 cp $D/secret/volume.pass pass; chmod 600 pass; echo wrong >wrong; chmod 600 wrong
                 next() { KEELFS_READY_FILE=$PWD/ready.$1 unshare --mount --propagation unchanged $KEELFS mount --take-over --dir $D -o password-file=${2:-pass} main $PWD/m >log.$1 2>&1 & }
                 mount_here main --take-over --dir $D; exec 7>m/$N/f; flock 7; echo one >&7
-                # The old process cannot hand over before it has saved its data.
-                round=0; for how in TERM KILL; do
-                    round=$((round + 1)); echo old >m/$N/g; sync m/$N/g; signal STOP node1 node2 node3; echo new 1<>m/$N/g
-                    next 0 7>&-; await "[ \\$(grep -c 'Restarting the mount' log) = $round ]"; adopter=$(xargs </proc/$!/task/$!/children)
-                    kill -$how $!; await "! grep -qs . /proc/$adopter/cmdline"; signal CONT node1 node2 node3
-                    await "[ \\$(grep -c 'this process continues' log) = $round ]"
+                # An adopter is stopped while it waits for the metadata server.
+                old=$(children); for how in TERM KILL; do
+                    signal STOP metadata1; next 0 7>&-; new=$!
+                    await 'adopter=$(mounter=$new children); grep -qsz ^KEELFS_SUPERVISOR=adopter /proc/$adopter/environ'
+                    kill -$how $new; sleep 1; signal CONT metadata1; await "! grep -qs . /proc/$adopter/cmdline"
+                    ls m/$N; is $(children) $old
                 done
                 (until [ -e stop ]; do fio --name=v --directory=m/$N --size=2m --rw=randwrite --verify=crc32c --verify_state_save=0 >fio.log; done) 7>&- & load=$!
                 next 0 wrong 7>&-; exits 5 wait $!; [ ! -e ready.0 ]
@@ -298,7 +330,7 @@ final class MountTakeoverTest {
                     await '[ -z "$(children)" ]'; kill $mounter; wait $mounter; mounter=$new
                 done
                 touch stop; wait $load; exits 1 flock -n $B/f true; echo two >&7; sync m/$N/f
-                restart m; $KEELFS sync m; kill -9 $(children); is "$(xargs <m/$N/f)" 'one two'
+                restart m; echo three >&7; kill -9 $(children); is "$(xargs <m/$N/f)" 'one two three'
                 exec 7>&-; kill $mounter; wait $mounter
                 """);
     }
@@ -311,7 +343,7 @@ final class MountTakeoverTest {
                 kill -STOP $(children); ls m >said 2>&1 & waiting=$!
                 for i in 1 2 3 4 5; do await "has_replaced $old"; old=$(children); kill -9 $old; done
                 if wait $mounter; then exit 1; fi; if wait $waiting; then exit 1; fi
-                grep -q 'crashed 5 times' log; mount_here main --dir $D; ls m/$N; $KEELFS umount m; wait $mounter
+                grep -q 'in a row have crashed' log; mount_here main --dir $D; ls m/$N; $KEELFS umount m; wait $mounter
                 """);
     }
 

@@ -196,13 +196,13 @@ final class NfsTest {
     }
 
     @Test
-    void aClientNoticesNoRestartOfTheMount() {
+    void aClientNoticesNoRestartOrCrashOfTheMount() {
         run(
                 """
                 start_gateway one $D/mnt2 "$export"; client_mount 4 /mnt/$N 4; client_mount 3 /mnt/$N 3
                 client 'exec 7>/mnt/4/four 8>/mnt/3/three; flock 7; i=0
                     until [ -e /run/stop ]; do echo $((++i)) >&7; echo $i >&8; sync /mnt/4/four /mnt/3/three; done; echo $i' >count & writer=$!
-                await "[ -s $A/four ]"; for i in 1 2; do $KEELFS mount --restart $D/mnt2; done
+                await "[ -s $A/four ]"; $KEELFS mount --restart $D/mnt2; end KILL mount2; stat -f $B; $KEELFS mount --restart $D/mnt2
                 exits 1 python3 -c "import fcntl; fcntl.lockf(open('$A/four', 'a'), fcntl.LOCK_EX | fcntl.LOCK_NB)"
                 client 'touch /run/stop'; wait $writer; seq $(<count) | cmp - $A/four; cmp $A/three $A/four
                 """);

@@ -93,15 +93,20 @@ signal CONT node1 node2 node3 metadata1; is $(<$B/dirty) dirty
 
     /** The unit of a mount sends SIGTERM, and waits for 120 s. */
     @Test
-    void aShutdownEndsAndLogsWhatIsNotSaved() {
+    void theNextMountStoresWhatAShutdownCouldNotAndOnlyOnce() {
         hosts.run(
-"""
-echo base >$C/f; sync $C/f; mount=$(<$D/pid/mount3.pid)
-signal STOP node1 node2 node3; echo more >>$C/f; signal STOP metadata1; signal TERM mount3
-await '[ ! -e /proc/$mount/exe ]'; grep "Unsaved data is lost: /$N/f" $D/log/mount3.log
-exits 1 grep " $D/mnt3 " /proc/mounts
-signal CONT node1 node2 node3 metadata1; remount3
-""");
+                """
+                spool=$D/data/mount3/spool; is_stored() { [ -z "$(ls $spool)" ]; }
+                echo base >$C/f; sync $C/f $C; mount=$(<$D/pid/mount3.pid); seq -f secret%g 50000 >expected
+                signal STOP node1 node2 node3; echo more >>$C/f; cp expected $C/secret; signal STOP metadata1; signal TERM mount3
+                await '[ ! -e /proc/$mount/exe ]'; grep "kept for the next mount: /$N/f" $D/log/mount3.log
+                exits 1 grep " $D/mnt3 " /proc/mounts
+                [ $(cat $spool/* | wc -c) -gt $(wc -c <expected) ]; exits 1 grep -r secret $spool; cp -a $spool copy
+                signal CONT node1 node2 node3 metadata1; remount3; await is_stored
+                is "$(xargs <$B/f)" 'base more'; cmp expected $B/secret; [ ! -e $D/mnt2/lost+found ]
+                echo newer | tee $B/f >$B/secret; sync $B/*; cp -a copy/. $spool; remount3; await is_stored
+                is "$(cat {$B,$C}/{f,secret} | xargs)" 'newer newer newer newer'; cmp expected $D/mnt2/lost+found/*/*-secret
+                """);
     }
 
     @Test
@@ -115,7 +120,7 @@ signal STOP node1 node2 node3; echo more >>$C/f; signal STOP metadata1
 sync $C/f & waiting=$!; sleep 4
 exits 3 $KEELFS umount -f $D/mnt3; says "not saved: .*$N/f"; says $N/mapped
 exits 1 wait $waiting; exits 1 grep " $D/mnt3 " /proc/mounts
-signal CONT node1 node2 node3 metadata1; remount3
+signal CONT node1 node2 node3 metadata1; remount3; await '[ "$(xargs <$B/f)" = "base more" ]'
 """);
     }
 }

@@ -128,7 +128,7 @@ final class TakeoverScripts {
             python3 application.py verify $B b; python3 application.py verify $A a
             is "$(sqlite3 $B/db 'pragma integrity_check; select count(*) from t' | xargs)" "ok $(($(cat sql*.rounds | paste -sd +)))"
             git -C $B/git fsck --strict; is $(git -C $B/git rev-list --count HEAD) $(<git.rounds); is $(suspensions) 0
-            exits 0 $KEELFS sync $A; exits 0 $KEELFS sync $B; [ ! -e $D/mnt1/lost+found ]
+            exits 0 $KEELFS sync $A; exits 0 $KEELFS sync $B; is $(logged "Conflict at /$N/") 0
             """;
 
     private TakeoverScripts() {}
@@ -139,7 +139,8 @@ final class TakeoverScripts {
      * check_load} to fail early.
      */
     static String underLoad(String faults) {
-        return "cat >application.py <<'END'\n%sEND\n%s{ %s\n} 7>&-\n%s"
+        // With the descriptor of the lock, each command would wait for the mount when it exits.
+        return "cat >application.py <<'END'\n%sEND\n%s(exec 7>&-; %s\n)\n%s"
                 .formatted(APPLICATION, START_LOAD, faults, VERIFY_LOAD);
     }
 }

@@ -44,10 +44,10 @@ final class Faults {
 
     /** One after the other, each kind about as often, until the programs have ended. */
     void untilTheEnd() throws InterruptedException {
-        int kinds = 8;
+        int kinds = 9;
         int first = random.nextInt(kinds);
         for (int i = 0; !run.isOver(); i++) {
-            one((first + i * 3) % kinds);
+            one((first + i * 4) % kinds);
             boolean _ = run.awaitEnd(Duration.ofMillis(500 + random.nextInt(2500)));
         }
     }
@@ -61,6 +61,7 @@ final class Faults {
             case 4 -> pause("metadata1", 1_000);
             case 5 -> kill("node" + any(3));
             case 6 -> LOG.info("{}", cluster.restartMount(any(mounts)).orThrow().strip());
+            case 7 -> crashMount(any(mounts));
             default -> pause("node" + any(3), 2_000);
         }
     }
@@ -91,7 +92,18 @@ final class Faults {
     /** Also a short pause may cost the leases: what the host does besides adds to it. */
     private void pauseMount(int mount, long ms) throws InterruptedException {
         long begunNs = System.nanoTime();
-        long resumedNs = pause("mount" + mount, ms);
+        onSilence(mount, begunNs, pause("mount" + mount, ms));
+    }
+
+    /** A crash is only a pause, which lasts until the successor serves the mount. */
+    private void crashMount(int mount) {
+        LOG.info("crash mount{}", mount);
+        long begunNs = System.nanoTime();
+        cluster.crashMount(mount);
+        onSilence(mount, begunNs, System.nanoTime());
+    }
+
+    private void onSilence(int mount, long begunNs, long resumedNs) {
         if (resumedNs - begunNs > (silenceMs / 2) * 1_000_000) {
             losses.add(Loss.ofPause(mount, begunNs, resumedNs, resumedNs + SETTLED_NS));
         }

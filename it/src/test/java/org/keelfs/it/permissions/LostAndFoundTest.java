@@ -52,8 +52,8 @@ final class LostAndFoundTest {
 
     keelfs host set host --role writer --uids 1000-1998 --dir "$RUN" >/dev/null
     keelfs group leave team alice --dir "$RUN" >/dev/null
-    await '[ $(cat host.log person.log private.log | grep -cE "are kept in|cannot be kept") = 4 ]'
-    grep -o '/shared/foreign cannot be kept.*' host.log
+    await '[ $(cat host.log person.log private.log | grep -cE "are kept in|for the next mount") = 4 ]'
+    grep '/shared/foreign wait in .*spool' host.log | grep -o 'lost+found does not.*'
     (cd root; find . -path '*lost+found*' -printf '%p %m %U\\n' | sed -E 's|/[^/]*Z|/TIME|; s|/[0-9]+-|/N-|; s|-[0-9a-f]{8}|-X|' | LC_ALL=C sort)
     as 1001 sh -c 'cat host/home/own/lost+found-*/*/*'
     alice sh -c 'cat person/shared/lost+found-1500-*/*/* private/lost+found/*/*-secret-name private/secret-name'
@@ -64,7 +64,7 @@ final class LostAndFoundTest {
     """);
             assertEquals(
                     """
-    /shared/foreign cannot be kept: this host may not act as the owner of the file
+    lost+found does not take them: this host may not act as the owner of the file
     ./home/own/lost+found 777 1001
     ./home/own/lost+found-X 700 1001
     ./home/own/lost+found-X/TIME 700 1001

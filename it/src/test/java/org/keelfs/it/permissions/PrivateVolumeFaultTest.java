@@ -80,15 +80,18 @@ final class PrivateVolumeFaultTest {
     }
 
     @Test
-    void aMountIsRestartedAfterANewKeyAndRecoversFromACrash() {
+    void aMountIsRestartedAfterANewKeyAndLosesNothingInACrash() {
         try (var devices = start(1)) {
             share(devices);
             devices.run(
                     """
-        start alice diary; supervisor=$!; exec 7>>alice.mnt/file
+        start alice diary; exec 7>>alice.mnt/file
         on alice volume rekey diary; echo one >&7; keelfs mount --restart alice.mnt
-        echo two >&7; sync alice.mnt/file; kill -9 $(</proc/$supervisor/task/$supervisor/children)
-        echo three >&7; exec 7>&-; sync alice.mnt/file
+        exec 8<>alice.mnt/nameless; echo stored >&8; sync alice.mnt/nameless; rm alice.mnt/nameless
+        echo two >&7; kill -STOP $(<$RUN/pid/node1.pid); echo dirty >&8; mkdir alice.mnt/new; echo closed >alice.mnt/new/file
+        kill -9 $(sed -n 's/.*Process \\([0-9]*\\) .*has taken over.*/\\1/p' alice.log); kill -CONT $(<$RUN/pid/node1.pid)
+        echo three >&7; same 'stored dirty' "$(xargs </dev/fd/8)"; exec 7>&- 8>&-; keelfs sync alice.mnt
+        grep 'after a crash' alice.log; same closed "$(on bob get /new/file -)"
         same 'before one two three' "$(on bob get /file - | xargs)"
         """);
         }

@@ -139,9 +139,11 @@ final class UsersTest {
     keelfs mount main mnt >mount.log 2>&1 </dev/null & echo $! > pid
     until [ -e mnt/alice ]; do kill -0 $! || { cat mount.log; exit 1; }; sleep 0.2; done
     exec 7>>mnt/alice/file; keelfs mount --restart mnt >&2
-    echo more >&7; exec 7>&-; sync mnt/alice/file; cat mnt/alice/file
+    exec 8<>mnt/alice/nameless; echo stored >&8; sync mnt/alice/nameless; rm mnt/alice/nameless
+    echo more >&7; echo dirty >&8; kill -9 $(</proc/$!/task/$!/children)
+    cat /dev/fd/8; exec 7>&- 8>&-; keelfs sync mnt >&2; cat mnt/alice/file
     """;
-        assertEquals("hello\nmore\n", asAlice(cluster, script).orThrow());
+        assertEquals("stored\ndirty\nhello\nmore\n", asAlice(cluster, script).orThrow());
         assertTrue(cluster.admin("user", "disable", "alice").errors().contains("1 session has"));
         // The exit code 1 is an error of the call. A call that hangs ends with another one.
         Shell.Result write =
