@@ -186,14 +186,15 @@ public final class SessionReport {
     private static Concern crash(MountStatus mount) {
         RestartsValue history = mount.getRestarts();
         String text =
-                "crash: %s crashed at %s (%s so far), and a new process has taken over; %s"
+                "crash: %s crashed at %s (%s so far), and a new process has taken over%s"
                         .formatted(
                                 name(mount),
                                 time(history.getCrashedMs()),
                                 Plural.of(history.getCrashes(), "crash", "crashes"),
                                 history.getLostFiles() == 0
-                                        ? "no change was lost"
-                                        : Plural.of(history.getLostFiles(), "file")
+                                        ? ""
+                                        : "; "
+                                                + Plural.of(history.getLostFiles(), "file")
                                                 + " may have lost unsaved changes or locks: see its log");
         return new Concern(
                 "crash:" + name(mount) + ":" + history.getCrashedMs(), text, Duration.ZERO);

@@ -55,6 +55,8 @@ public final class WriteErrors {
             told = error.told();
             toldToSync[0] = error.toldToOthers();
             toldToSync[1] = error.toldToOwner();
+            toldToReader = error.toldToReader();
+            beforeResize = error.beforeResize();
             last = error.last();
             updateRecord();
         }
@@ -62,7 +64,16 @@ public final class WriteErrors {
 
     private void updateRecord() {
         if (last != null) {
-            var now = new WriteError(inode, last, count, told, toldToSync[0], toldToSync[1]);
+            var now =
+                    new WriteError(
+                            inode,
+                            last,
+                            count,
+                            told,
+                            toldToSync[0],
+                            toldToSync[1],
+                            toldToReader,
+                            beforeResize);
             record.replace(recorded, now);
             recorded = now;
         }
@@ -100,6 +111,7 @@ public final class WriteErrors {
      */
     public synchronized void onResized(int countBefore) {
         beforeResize = countBefore;
+        updateRecord();
     }
 
     /** Marks all errors so far as reported by a handle, and returns their number. */
@@ -146,6 +158,7 @@ public final class WriteErrors {
      */
     synchronized void tellReader() {
         toldToReader = count;
+        updateRecord();
     }
 
     public synchronized boolean hasUnreported() {

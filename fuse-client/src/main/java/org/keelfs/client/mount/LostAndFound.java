@@ -15,9 +15,9 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -90,8 +90,7 @@ final class LostAndFound {
     private final KernelCache kernel;
     private final SpoolWriter spool;
 
-    /** The file that the thread is saving. */
-    private volatile LostFiles.@Nullable LostFile saving;
+    private final AtomicBoolean isStopped = new AtomicBoolean();
 
     private final SecureRandom random = new SecureRandom();
     private final Thread thread = Thread.ofVirtual().name("keelfs-lost").unstarted(this::run);
@@ -121,18 +120,27 @@ final class LostAndFound {
         thread.start();
     }
 
-    /** Waits a short time for the files that are left, and writes the rest to the spool. */
-    void stop() {
+    /**
+     * Waits a short time for the files that are left, and writes the rest to the spool. Returns the
+     * paths of that rest. Only the first call does anything.
+     */
+    List<String> stop() {
+        if (isStopped.getAndSet(true)) {
+            return List.of();
+        }
         long beganNs = System.nanoTime();
         while (lost.heldBytes() > 0 && System.nanoTime() - beganNs < END.toNanos()) {
             LockSupport.parkNanos(POLL.toNanos());
         }
-        Stream.concat(Stream.ofNullable(saving), lost.takeAll().stream())
-                .forEach(file -> keepInSpool(file, "the mount ends"));
+        List<LostFiles.LostFile> left = lost.held();
         thread.interrupt();
+        for (LostFiles.LostFile file : left) {
+            boolean _ = tryKeepInSpool(file, "the mount ends");
+        }
+        return left.stream().map(file -> stack.path(file.inode())).toList();
     }
 
-    private void keepInSpool(LostFiles.LostFile file, @Nullable String why) {
+    private boolean tryKeepInSpool(LostFiles.LostFile file, @Nullable String why) {
         String path = Printable.of(stack.path(file.inode()));
         try {
             LOG.error(
@@ -140,8 +148,10 @@ final class LostAndFound {
                     path,
                     spool.keep(file),
                     why);
+            return true;
         } catch (IOException | FsException e) {
             LOG.error("The unsynced bytes of {} cannot be kept: {}; {}", path, why, e.getMessage());
+            return false;
         }
     }
 
@@ -149,10 +159,7 @@ final class LostAndFound {
         try {
             while (true) {
                 LostFiles.LostFile file = lost.take();
-                saving = file;
-                boolean isKept = tryKeep(file);
-                saving = null;
-                if (isKept) {
+                if (tryKeep(file)) {
                     lost.release(file);
                 } else {
                     lost.putBack(file);
@@ -184,7 +191,7 @@ final class LostAndFound {
                 LOG.debug("{} waits for lost+found: {}", file.inode(), e.getMessage());
                 return false;
             }
-            keepInSpool(file, e.getMessage());
+            return tryKeepInSpool(file, e.getMessage());
         }
         return true;
     }

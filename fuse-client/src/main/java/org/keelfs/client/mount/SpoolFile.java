@@ -126,8 +126,22 @@ record SpoolFile(Path path, VolumeKeys keys) {
         }
     }
 
+    private Path claim() {
+        return path.resolveSibling(path.getFileName() + ".claimed");
+    }
+
+    /** Notes that a process has begun to store this file, which no other may then do. */
+    void onClaimed() throws IOException {
+        Files.write(claim(), new byte[0]);
+    }
+
+    boolean isClaimed() {
+        return Files.exists(claim());
+    }
+
     void delete() throws IOException {
         Files.delete(path);
+        Files.deleteIfExists(claim());
         AtomicFile.fsync(path.toAbsolutePath().resolveSibling(""));
     }
 }

@@ -26,6 +26,7 @@ import org.keelfs.client.restart.PrivateMemory;
 import org.keelfs.client.restart.SharedPages;
 import org.keelfs.client.restart.SharedPages.DirtyPage;
 import org.keelfs.client.vfs.LostFiles.LostFile;
+import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.AttributesCodec;
@@ -91,7 +92,7 @@ final class SpoolRestorer {
         if (continued instanceof Continued now && now.client.takeover().hasSession()) {
             continued = null;
             try {
-                now.lostAndFound.stop();
+                var _ = now.lostAndFound.stop();
                 var _ = new SpoolWriter(now.client.parts(), config.stateDir()).keepSession();
                 now.file.delete();
             } catch (IOException | FsException e) {
@@ -114,10 +115,22 @@ final class SpoolRestorer {
     }
 
     private void restore(SpoolFile file) {
+        boolean wasInterrupted = file.isClaimed();
         while (!isStopped) {
             try {
-                if (!tryContinueSession(file)) {
-                    rescue(file);
+                var image = new Image();
+                file.read(image::add);
+                if (image.head.getFormat() != SpoolWriter.FORMAT) {
+                    throw new IOException("a later release has written it");
+                }
+                long session = image.head.getSession();
+                if (session == 0 || wasInterrupted || !tryContinueSession(file, image)) {
+                    rescue(file, session != 0);
+                    if (wasInterrupted) {
+                        // Otherwise the session would keep its leases for days.
+                        mount.parts().session().closeFormer(session);
+                    }
+                    file.delete();
                 }
                 return;
             } catch (IOException e) {
@@ -172,23 +185,18 @@ final class SpoolRestorer {
         }
     }
 
-    private boolean tryContinueSession(SpoolFile file) throws IOException {
-        var image = new Image();
-        file.read(image::add);
+    private boolean tryContinueSession(SpoolFile file, Image image) throws IOException {
         SpoolHead head = image.head;
-        if (head.getFormat() != SpoolWriter.FORMAT) {
-            throw new IOException("a later release has written it");
-        }
         var claim =
                 ClaimSessionRequest.newBuilder()
                         .setSession(head.getSession())
                         .setSequence(head.getNextCommand())
                         .setToken(token)
                         .build();
-        if (head.getSession() == 0
-                || !mount.parts().session().call(Rpcs.CLAIM_SESSION, _ -> claim).getClaimed()) {
+        if (!mount.parts().session().call(Rpcs.CLAIM_SESSION, _ -> claim).getClaimed()) {
             return false;
         }
+        file.onClaimed();
         image.load(file);
         var adapter =
                 new AdapterParts(
@@ -235,7 +243,7 @@ final class SpoolRestorer {
         synchronized (this) {
             if (!isStopped) {
                 continued = null;
-                now.lostAndFound.stop();
+                var _ = now.lostAndFound.stop();
                 client.vfs().finalFlush().lost().forEach(mount.vfs()::onLostEarlier);
                 now.file.delete();
                 client.close();
@@ -254,7 +262,10 @@ final class SpoolRestorer {
         }
     }
 
-    private void rescue(SpoolFile file) throws IOException {
+    /**
+     * @param isNew whether no earlier mount has reported the loss
+     */
+    private void rescue(SpoolFile file, boolean isNew) throws IOException {
         List<LostFile> last = new ArrayList<>(1);
         file.read(
                 part -> {
@@ -263,7 +274,7 @@ final class SpoolRestorer {
                     if (!last.isEmpty()
                             && (!last.getFirst().inode().equals(inode)
                                     || last.getFirst().sectors().size() >= LOST_SECTORS_MAX)) {
-                        keep(last.removeFirst());
+                        keep(last.removeFirst(), isNew);
                     }
                     if (part.hasFile()) {
                         spooled.getNamesList().forEach(mount.parts().cache()::sawAt);
@@ -285,15 +296,20 @@ final class SpoolRestorer {
                                                 sectors.put(offset, bytes.toByteArray()));
                     }
                 });
-        file.delete();
     }
 
     /** The head follows the last file, so that none is left over. */
-    private void keep(LostFile lost) {
+    private void keep(LostFile lost, boolean isNew) {
+        if (lost.known() instanceof Attributes known && known.linkCount() == 0) {
+            return;
+        }
+
         LOG.error(
                 "Changes of an earlier mount are not applied to {}",
                 Printable.of(mount.path(lost.inode())));
-        mount.vfs().conflicts().add(lost.inode());
+        if (isNew) {
+            mount.vfs().onLostEarlier(lost.inode());
+        }
         while (!lost.sectors().isEmpty() && !lostAndFound.tryKeep(lost)) {
             Poll.pause(RETRY);
         }

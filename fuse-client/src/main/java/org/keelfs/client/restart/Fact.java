@@ -97,9 +97,18 @@ public sealed interface Fact {
      * @param told how many of them some fsync(2) has reported
      * @param toldToOthers the count at the last syncfs(2) by a user other than the mount's owner
      * @param toldToOwner the count at the last syncfs(2) by the owner
+     * @param toldToReader the count when a program that could not read the file last closed it
+     * @param beforeResize the count when an application last set the size
      */
     record WriteError(
-            InodeId inode, Errno last, int count, int told, int toldToOthers, int toldToOwner)
+            InodeId inode,
+            Errno last,
+            int count,
+            int told,
+            int toldToOthers,
+            int toldToOwner,
+            int toldToReader,
+            int beforeResize)
             implements Fact {}
 
     /** A job has processes, and was started by {@code parent}, which is 0 if there is none. */

@@ -136,7 +136,8 @@ final class FactCodec {
                 f.count(),
                 f.told(),
                 f.toldToOthers(),
-                f.toldToOwner());
+                f.toldToOwner(),
+                (long) f.toldToReader() << Integer.SIZE | f.beforeResize());
     }
 
     private static long[] words(long... words) {
@@ -230,7 +231,9 @@ final class FactCodec {
                             (int) w[3],
                             (int) w[4],
                             (int) w[5],
-                            (int) w[6]);
+                            (int) w[6],
+                            (int) (w[7] >> Integer.SIZE),
+                            (int) w[7]);
             case 11 -> new Fact.KnownJob((int) w[1], (int) w[2]);
             case 12 -> new Fact.StartedBy((int) w[1], (int) w[2]);
             case 13 -> new Fact.JobStop((int) w[1], w[2]);

@@ -1,14 +1,15 @@
 package org.keelfs.client.vfs;
 
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Queue;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
@@ -35,6 +36,7 @@ public final class LostFiles {
     private final MetadataCache cache;
     private final FileData data;
     private final Map<InodeId, Attributes> expected = new HashMap<>();
+    private final Queue<LostFile> held = new ConcurrentLinkedQueue<>();
     private final BlockingQueue<LostFile> waiting = new LinkedBlockingQueue<>();
 
     /** Remaining capacity in sectors. It is zero for a client without lost+found. */
@@ -62,11 +64,9 @@ public final class LostFiles {
         expected.put(file.inode(), file);
     }
 
-    /** Removes the files that are waiting, and returns them. */
-    public List<LostFile> takeAll() {
-        List<LostFile> all = new ArrayList<>();
-        waiting.drainTo(all);
-        return all;
+    /** The files that are not released yet. */
+    public List<LostFile> held() {
+        return List.copyOf(held);
     }
 
     /** Keeps copies from now on. Called once. */
@@ -104,7 +104,9 @@ public final class LostFiles {
                             last.getValue(),
                             (int) Math.min(last.getValue().length, size - last.getKey())));
             headroom.addAndGet(-sectors.size());
-            waiting.add(new LostFile(inode, known, sectors, Instant.now()));
+            var file = new LostFile(inode, known, sectors, Instant.now());
+            held.add(file);
+            waiting.add(file);
         }
     }
 
@@ -120,6 +122,7 @@ public final class LostFiles {
 
     /** Frees the capacity of a file that has been stored or abandoned. */
     public void release(LostFile file) {
+        held.remove(file);
         headroom.addAndGet(file.sectors.size());
     }
 

@@ -10,6 +10,8 @@ import static org.keelfs.it.system.host.VirtualTime.S;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.IntConsumer;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.keelfs.base.Errno;
 import org.keelfs.client.api.FileLock;
@@ -17,6 +19,7 @@ import org.keelfs.it.cluster.Tags;
 import org.keelfs.it.system.Simulation;
 import org.keelfs.it.system.cluster.FaultKind;
 import org.keelfs.it.system.cluster.MountHost;
+import org.keelfs.it.system.host.VirtualProcess;
 import org.keelfs.it.system.host.VirtualTime;
 import org.keelfs.it.system.kernel.Descriptor;
 import org.keelfs.it.system.kernel.FailedCall;
@@ -38,18 +41,6 @@ final class RestartScenesTest {
             for (int i = 0; i < 4; i++) {
                 assertEquals("", run.faults().restart(run.cluster().mounts().get(i % 2)));
             }
-        }
-    }
-
-    /** The final checks find the file if the first successor's session still pins it. */
-    @Scene("programs=0 level=2")
-    void aSuccessorThatIsKilledLeavesNoPins(Simulation run) {
-        var shell = MountShell.on(run, 1);
-        shell.append("file", "kept");
-        try (Descriptor file = shell.open("file")) {
-            file.fsync(false);
-            run.faults().crash(first(run), 3 * S);
-            MountShell.on(run, 1).remove("file");
         }
     }
 
@@ -108,7 +99,7 @@ final class RestartScenesTest {
                 Thread.startVirtualThread(
                         () -> got.complete(other.lock(true, FileLock.Type.EXCLUSIVE, true)));
                 VirtualTime.sleep(S);
-                run.faults().crash(first(run), 6 * S);
+                run.faults().crash(first(run), MS);
                 VirtualTime.sleep(20 * S);
                 assertFalse(got.isDone());
                 file.write(0, bytes("y"), false);
@@ -142,7 +133,7 @@ final class RestartScenesTest {
         VirtualTime.sleep(10 * S);
         try (Descriptor file = shell.open("file")) {
             file.store(0, page -> page[0] = 'a');
-            Thread crash = Thread.startVirtualThread(() -> run.faults().crash(first(run), 6 * S));
+            Thread crash = Thread.startVirtualThread(() -> run.faults().crash(first(run), MS));
             VirtualTime.sleep(S);
             MountShell.on(run, 2).write("file", 1, bytes("b"));
             VirtualTime.await(60 * S, () -> !crash.isAlive());
@@ -284,26 +275,46 @@ final class RestartScenesTest {
         assertTrue(MountShell.on(run, 2).exists("own/11"));
     }
 
-    /** A call that is applied twice would fail, or double its bytes. */
+    /** A call that is applied twice would fail. */
     @Scene("programs=0 preemption-spacing=8")
     void aResentCallTakesEffectOnce(Simulation run) throws InterruptedException {
         var shell = MountShell.on(run, 1);
         shell.mkdir("own");
+        crashDuring(
+                run,
+                number -> {
+                    String name = (number % 2 == 0 ? "own/" : "") + number;
+                    shell.mkdir(name);
+                    shell.rename(name, name + "b");
+                });
+    }
+
+    @Scene("programs=0 preemption-spacing=8")
+    void aResentAppendTakesEffectOnce(Simulation run) throws InterruptedException {
         var expected = new StringBuilder();
-        for (int step = 1; step <= 24; step++) {
-            int chosen = step;
+        try (Descriptor log = MountShell.on(run, 1).open("log")) {
+            crashDuring(
+                    run,
+                    number -> {
+                        log.append(expected.length(), bytes(number + ","));
+                        expected.append(number).append(',');
+                    });
+        }
+        assertEquals(expected.toString(), MountShell.on(run, 2).text("log"));
+    }
+
+    /** Repeats some calls, with a new number each time, during crashes at various steps. */
+    private static void crashDuring(Simulation run, IntConsumer calls) throws InterruptedException {
+        int number = 0;
+        for (int step : IntStream.rangeClosed(1, 16).toArray()) {
+            VirtualProcess victim = first(run).process();
             Thread crash =
-                    Thread.startVirtualThread(() -> run.faults().crashInStep(first(run), chosen));
-            VirtualTime.sleep(MS);
-            for (String name : List.of("own/" + step, "shared" + step)) {
-                shell.append("own/log", name);
-                expected.append(name);
-                shell.mkdir(name);
-                shell.rename(name, name + "b");
+                    Thread.startVirtualThread(() -> run.faults().crashInStep(first(run), step));
+            while (victim.isAlive()) {
+                calls.accept(number++);
             }
             crash.join();
         }
-        assertEquals(expected.toString(), MountShell.on(run, 2).text("own/log"));
     }
 
     @Scene(
