@@ -55,7 +55,14 @@ public final class DaemonProcess {
 
     private static final int MFD_CLOEXEC = 1;
 
+    private static volatile boolean isStarted;
+
     private DaemonProcess() {}
+
+    /** Whether {@link #start} has made this process a daemon. */
+    public static boolean isStarted() {
+        return isStarted;
+    }
 
     /** An action that fails with a message of one line. */
     @FunctionalInterface
@@ -71,6 +78,7 @@ public final class DaemonProcess {
      * @param store directory of the process; made private if it exists
      */
     public static void start(Path store) {
+        isStarted = true;
         keepFilesPrivate();
         if (Files.isDirectory(store)) {
             try {

@@ -2,9 +2,11 @@ package org.keelfs.cli;
 
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
+import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 import org.keelfs.base.Release;
+import org.keelfs.cli.host.MountWatch;
 import org.keelfs.cli.output.CheckedOutput;
 import picocli.AutoComplete.GenerateCompletion;
 import picocli.CommandLine;
@@ -23,6 +25,7 @@ import picocli.CommandLine.ParseResult;
 public class Keelfs {
     /** Runs one command and ends the process with its {@code ExitCode}. */
     public static void main(String[] args) {
+        MountWatch.start(List.of(args));
         System.exit(CheckedOutput.run(new FileOutputStream(FileDescriptor.out), () -> run(args)));
     }
 

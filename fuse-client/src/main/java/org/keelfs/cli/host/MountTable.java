@@ -52,6 +52,17 @@ public final class MountTable {
                 .filter(type -> !type.equals("autofs"));
     }
 
+    /** The mount points of all Keelfs mounts. */
+    static List<Path> points() throws IOException {
+        List<String> mountinfo = mountinfo(SELF);
+        return mountinfo.stream()
+                .filter(line -> line.contains(".keelfs "))
+                .map(line -> Path.of(unescape(line.split(" ", 6)[4])))
+                .filter(point -> isKeelfs(typeAt(point, mountinfo).orElse("")))
+                .distinct()
+                .toList();
+    }
+
     public static boolean isMountedBelow(Path dir) throws IOException {
         return mountinfo(SELF).stream()
                 .map(line -> Path.of(unescape(line.split(" ", 6)[4])))
