@@ -12,6 +12,7 @@ import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.host.SystemdServices;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.client.mount.UnsavedFiles;
 import org.keelfs.fuse.kernel.MountException;
 import org.keelfs.fuse.kernel.MountPoint;
 import picocli.CommandLine.Command;
@@ -26,6 +27,7 @@ import picocli.CommandLine.Option;
             "Saves everything, unmounts, and stops the processes of scripts/up. Returns within a minute, whatever"
                     + " is dead.",
             "Ends with 3, and the names of the files, when data could not be saved within 30 s without progress."
+                    + " The next scripts/up stores that data."
         })
 public final class DownCommand implements Callable<Integer> {
     /** Mounts give up after 30 s without progress. Mounts that hang longer are killed. */
@@ -130,12 +132,14 @@ public final class DownCommand implements Callable<Integer> {
                 tell(ExitCode.FAILURE, name + ": " + e.getMessage());
             }
         }
-        // The mount writes the names of the files that it could not save.
-        Path unsaved = cluster.paths().data().resolve(name).resolve("unsaved");
-        if (Files.exists(unsaved)) {
-            var files = Files.readAllLines(unsaved).stream().limit(FILES_NAMED_MAX).toList();
-            tell(ExitCode.UNSAVED, name + " could not save: " + String.join(" ", files));
-            Files.delete(unsaved);
+        Path stateDir = cluster.paths().data().resolve(name);
+        if (UnsavedFiles.read(stateDir).orElse(null) instanceof UnsavedFiles unsaved) {
+            var files = unsaved.names().stream().limit(FILES_NAMED_MAX).toList();
+            String outcome = purge ? "--purge deletes the changes" : unsaved.outcome(stateDir);
+            tell(
+                    ExitCode.UNSAVED,
+                    "%s could not save: %s; %s".formatted(name, String.join(" ", files), outcome));
+            UnsavedFiles.delete(stateDir);
         }
         Files.deleteIfExists(cluster.pid(name + ".pid"));
         Files.deleteIfExists(point);

@@ -179,7 +179,10 @@ final class LocalProcesses {
                                 .map(MountTable::supervisorOr)
                                 .map(ProcessHandle::pid)
                                 .orElse(pid);
-                String line = "kill -" + signal + " " + (signal.equals("TERM") ? parent : pid);
+                String line = "kill -" + signal + " " + parent;
+                if (parent != pid && !signal.equals("TERM")) {
+                    line += " " + pid;
+                }
                 int _ = new ProcessBuilder("bash", "-c", line).start().waitFor();
             }
         }

@@ -17,11 +17,12 @@ import org.keelfs.base.Plural;
 import org.keelfs.base.Poll;
 import org.keelfs.base.Printable;
 import org.keelfs.cli.host.MountTable;
+import org.keelfs.cli.host.MountWatch;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.client.activity.MountInspector;
 import org.keelfs.client.activity.Processes;
-import org.keelfs.client.mount.Mount;
+import org.keelfs.client.mount.UnsavedFiles;
 import org.keelfs.fuse.kernel.MountPoint;
 import org.keelfs.fuse.kernel.MountQuestions;
 import picocli.CommandLine.Command;
@@ -35,6 +36,7 @@ import picocli.CommandLine.Parameters;
         description = {
             "Unmounts, and waits until all changes are flushed. Fails if the mount is in use.",
             "After 30 s without progress it lists the unflushed files, and exits with code 3.",
+            "Their changes are then kept on this host, and the next mount stores them.",
             "A container keeps its copy of the mount, and the directory can be mounted again.",
             "A mount whose process has died is removed."
         })
@@ -86,6 +88,7 @@ public final class UmountCommand implements Callable<Integer> {
             return ExitCode.OK;
         }
         Optional<Path> stateDir = MountTable.stateDirOf(process.get());
+        MountWatch.onWaitUntilExit(mountPoint);
         if (!force) {
             String device = mounted.device();
             var holders = new ArrayList<>(MountTable.holdersOf(device));
@@ -116,14 +119,15 @@ public final class UmountCommand implements Callable<Integer> {
         if (mounted.equals(MountPoint.mountedOn(mountPoint)) && MountPoint.isDead(mountPoint)) {
             unmount(mountPoint, true); // It was stopped just after a crash.
         }
-        Optional<Path> unsaved =
-                stateDir.map(dir -> dir.resolve(Mount.UNSAVED_FILE)).filter(Files::exists);
-        if (unsaved.isPresent()) {
-            List<String> files = Files.readAllLines(unsaved.get());
-            files.forEach(file -> System.err.println("not saved: " + Printable.of(file)));
+        if (stateDir.isPresent()
+                && UnsavedFiles.read(stateDir.get()).orElse(null) instanceof UnsavedFiles unsaved) {
+            unsaved.names().forEach(file -> System.err.println("not saved: " + Printable.of(file)));
             throw new CliException(
                     ExitCode.UNSAVED,
-                    "could not save the changes of " + Plural.of(files.size(), "file"));
+                    "could not save %s; %s"
+                            .formatted(
+                                    Plural.of(unsaved.names().size(), "file"),
+                                    unsaved.outcome(stateDir.get())));
         }
         return ExitCode.OK;
     }

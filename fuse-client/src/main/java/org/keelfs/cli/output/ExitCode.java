@@ -21,7 +21,7 @@ public final class ExitCode {
     /** Wrong command line or configuration. */
     public static final int USAGE = 2;
 
-    /** Stopped, but some files could not be saved. */
+    /** The servers lack some changes. The message says whether they are kept or lost. */
     public static final int UNSAVED = 3;
 
     /** A file, directory or volume that does not exist. */

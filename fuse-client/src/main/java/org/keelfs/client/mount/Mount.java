@@ -1,7 +1,6 @@
 package org.keelfs.client.mount;
 
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -50,20 +49,16 @@ public final class Mount {
 
     private static final int FAILED = 1;
 
-    /** Exit code: some bytes could not be written. The log names the files. */
+    /**
+     * Exit code: the servers lack some changes. {@link UnsavedFiles} says whether they are kept.
+     */
     public static final int UNSAVED = 3;
 
     /**
-     * Seconds allowed for a clean shutdown. {@code down} returns within a minute whatever has
-     * failed, and stops the servers afterwards.
+     * How long after a signal the remaining changes go to the spool. {@code down} kills a mount
+     * after 45 s, and systemd after 90 s or more.
      */
-    private static final int STOP_S = 42;
-
-    /**
-     * File in the state directory with the names of files that the last mount could not save, one a
-     * line. {@code down} and {@code keelfs umount} read it.
-     */
-    public static final String UNSAVED_FILE = "unsaved";
+    private static final Duration STOP_MAX = Duration.ofSeconds(38);
 
     /** The kernel ends the connection within umount(2), unless the mount has a copy. */
     private static final Duration UNMOUNT_WAIT = Duration.ofSeconds(3);
@@ -168,12 +163,12 @@ public final class Mount {
     }
 
     private void startFirst() throws IOException {
-        boolean _ = config.stateDir().resolve(UNSAVED_FILE).toFile().delete();
+        UnsavedFiles.delete(config.stateDir());
         stack.takeover().asFirst(ProcessHandle.current().pid());
         lostAndFound.start();
         spools.start(SPOOL_WAIT);
         start(subtree.open(stack.fileSystem()), false);
-        Runtime.getRuntime().addShutdownHook(new Thread(this::stop, "keelfs-stop"));
+        Runtime.getRuntime().addShutdownHook(new Thread(this::onShutdown, "keelfs-stop"));
         KernelConnection connection =
                 adapter instanceof KernelMount kernel ? kernel.connection() : null;
         String obstacle = obstacleToRestart(connection);
@@ -224,6 +219,7 @@ public final class Mount {
      * @return how long they have waited
      */
     Duration startAgain(InodeId top, boolean isExported, long pausedNs) {
+        UnsavedFiles.delete(config.stateDir());
         FileSystem files = subtree.openAt(stack.fileSystem(), top);
         Duration paused = restarts.allowAfter(() -> start(files, isExported), pausedNs);
         stack.onTakenOver();
@@ -254,7 +250,7 @@ public final class Mount {
             while (!adapter.awaitEnd(POLL)) {
                 // The mount's own threads serve the requests.
             }
-            onEnding();
+            onStopping();
             LOG.info("Unmounted {}", dir);
             spools.stop();
             lostAndFound.stop();
@@ -262,6 +258,7 @@ public final class Mount {
             return exitCode;
         } catch (RuntimeException e) {
             exitCode = FAILED;
+            onEnding();
             stack.close();
             throw e;
         } finally {
@@ -269,8 +266,14 @@ public final class Mount {
         }
     }
 
-    private void onEnding() {
+    private void onStopping() {
         restarts.forbid("it is being unmounted");
+        if (supervisor != null) {
+            supervisor.onStopping();
+        }
+    }
+
+    private void onEnding() {
         if (supervisor != null) {
             supervisor.onEnding();
         }
@@ -360,6 +363,7 @@ public final class Mount {
 
     private int finish() {
         if (stack.flush().isEmpty()) {
+            onEnding();
             stack.close();
             return CLEAN;
         }
@@ -380,36 +384,39 @@ public final class Mount {
             Path file = new SpoolWriter(stack.parts(), config.stateDir()).keepSession();
             unsaved.forEach(name -> LOG.error("Unsaved data is kept for the next mount: {}", name));
             LOG.error("The next mount with the same state-dir stores the spool file {}", file);
-            writeNames(unsaved, config.stateDir());
-            return UNSAVED;
+            new UnsavedFiles(unsaved, true).write(config.stateDir());
+            onEnding();
         } catch (IOException | FsException e) {
             LOG.error("The spool cannot be written: {}", e.toString());
+            int _ = report(unsaved, config.stateDir());
+            onEnding();
             stack.abandon(); // Otherwise the session would stay suspended for days.
-            return report(unsaved, config.stateDir());
         }
+        return UNSAVED;
     }
 
     /** Logs and stores the names of files with lost changes, and returns the exit code for that. */
     static int report(List<String> unsaved, Path stateDir) {
         unsaved.forEach(file -> LOG.error("Unsaved data is lost: {}", file));
-        writeNames(unsaved, stateDir);
+        new UnsavedFiles(unsaved, false).write(stateDir);
         return UNSAVED;
     }
 
-    private static void writeNames(List<String> unsaved, Path stateDir) {
-        try {
-            Files.write(stateDir.resolve(UNSAVED_FILE), unsaved);
-        } catch (IOException e) {
-            LOG.error("The names of unsaved files could not be written to {}", stateDir, e);
+    private void onShutdown() {
+        // Otherwise the process is exiting by itself.
+        if (ended.getCount() > 0) {
+            stop(System.nanoTime());
         }
     }
 
-    /** Handles a signal. The process ends with the right code when everything is written. */
-    void stop() {
-        if (ended.getCount() == 0) {
-            return; // The process is exiting by itself.
-        }
-        onEnding();
+    /**
+     * Handles a signal. The process ends with the right code when everything is written.
+     *
+     * @param signalNs the {@link System#nanoTime} of the signal
+     */
+    void stop(long signalNs) {
+        long deadlineNs = signalNs + STOP_MAX.toNanos();
+        onStopping();
         try {
             // umount(2) waits for mapped pages, which may in turn wait for unresponsive servers.
             if (adapter.isMounted()
@@ -417,8 +424,8 @@ public final class Mount {
                 stack.vfs().finalFlush().giveUpMappedPages();
                 adapter.abort();
             }
-            if (!ended.await(STOP_S, TimeUnit.SECONDS)) {
-                LOG.error("Gave up after {} s", STOP_S);
+            if (!ended.await(deadlineNs - System.nanoTime(), TimeUnit.NANOSECONDS)) {
+                LOG.error("Gave up after {} s", STOP_MAX.toSeconds());
                 spools.stop();
                 exitCode = keepUnsaved();
             }

@@ -281,6 +281,10 @@ public final class Successor {
                             LOG.error(
                                     "The next mount keeps the unsynced bytes of {} in lost+found",
                                     file));
+            if (!kept.isEmpty()) {
+                new UnsavedFiles(kept.stream().map(InodeId::toString).toList(), true)
+                        .write(config.stateDir());
+            }
             mount.stack().abandon();
             supervisor.onFailed();
             Runtime.getRuntime().halt(Mount.UNSAVED);
@@ -350,11 +354,11 @@ public final class Successor {
                         SessionTakeover.unsaved(record).stream().map(InodeId::toString).toList();
                 code = unsaved.isEmpty() ? Mount.CLEAN : Mount.report(unsaved, config.stateDir());
             }
-            supervisor.onEnding();
             adapter.detachInherited();
         } catch (IOException | MountException | FsException e) {
             LOG.error("The mount cannot end cleanly: {}", e.getMessage());
         }
+        supervisor.onEnding();
         Runtime.getRuntime().halt(code);
     }
 
@@ -374,6 +378,7 @@ public final class Successor {
     }
 
     private void onSignal() {
+        long signalNs = System.nanoTime();
         if (phase.get() == Phase.ASKING) {
             exitUnlessAdopted();
         }
@@ -385,7 +390,7 @@ public final class Successor {
                 standby.stack().abandon();
             }
         } else if (awaitTakeover() instanceof Mount mount) {
-            mount.stop();
+            mount.stop(signalNs);
         } else if (!serving.isDone()) {
             giveUp();
         }

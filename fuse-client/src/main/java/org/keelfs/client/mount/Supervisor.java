@@ -270,7 +270,12 @@ public final class Supervisor {
         tell("failed");
     }
 
-    /** Reports that this process is ending the mount, so that it needs no successor. */
+    /** Reports that this process is ending the mount. If it dies, a successor completes that. */
+    void onStopping() {
+        tell("stopping");
+    }
+
+    /** Reports that this process has nothing left to save, so that it needs no successor. */
     void onEnding() {
         tell("ending");
     }

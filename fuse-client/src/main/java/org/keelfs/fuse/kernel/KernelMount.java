@@ -150,11 +150,13 @@ public final class KernelMount extends MountLife {
     }
 
     /**
-     * Whether a reader waits for a request, or has read one since the last call, or none has
-     * started. Requests that wait for servers leave a reader free.
+     * Whether a reader waits for a request, or has read one since the last call, or none is
+     * running. Requests that wait for servers leave a reader free.
      */
     public boolean readsRequests() {
-        return running.isEmpty() || running.stream().filter(Reader::takeProgress).count() > 0;
+        return running.isEmpty()
+                || !isMounted()
+                || running.stream().filter(Reader::takeProgress).count() > 0;
     }
 
     /**
