@@ -6,11 +6,16 @@ import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.EOFException;
 import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.channels.Channels;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
@@ -64,9 +69,7 @@ record SpoolFile(Path path, VolumeKeys keys) {
                         keys);
         Path unfinished = file.path.resolveSibling(file.path.getFileName() + ".new");
         try {
-            try (var out =
-                    new DataOutputStream(
-                            new BufferedOutputStream(Files.newOutputStream(unfinished)))) {
+            try (var out = new DataOutputStream(new BufferedOutputStream(create(unfinished)))) {
                 var count = new AtomicInteger();
                 PartSink sink =
                         part -> {
@@ -90,6 +93,15 @@ record SpoolFile(Path path, VolumeKeys keys) {
         return file;
     }
 
+    private static OutputStream create(Path file) throws IOException {
+        return Channels.newOutputStream(
+                Files.newByteChannel(
+                        file,
+                        Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE),
+                        PosixFilePermissions.asFileAttribute(
+                                PosixFilePermissions.fromString("rw-------"))));
+    }
+
     private byte[] associated(int index) {
         return ("keelfs spool " + path.getFileName() + " " + index)
                 .getBytes(StandardCharsets.UTF_8);
@@ -103,11 +115,9 @@ record SpoolFile(Path path, VolumeKeys keys) {
     void read(PartSink sink) throws IOException {
         try (var in = new DataInputStream(new BufferedInputStream(Files.newInputStream(path)))) {
             for (int index = 0; ; index++) {
-                SpoolPart part =
-                        SpoolPart.parseFrom(
-                                decrypt(
-                                        in.readNBytes(Math.clamp(in.readInt(), 0, PART_BYTES_MAX)),
-                                        index));
+                var bytes = new byte[Math.clamp(in.readInt(), 0, PART_BYTES_MAX)];
+                in.readFully(bytes);
+                SpoolPart part = SpoolPart.parseFrom(decrypt(bytes, index));
                 if (part.getPartCase() == SpoolPart.PartCase.PART_NOT_SET) {
                     return;
                 }

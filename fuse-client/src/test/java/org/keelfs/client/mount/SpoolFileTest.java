@@ -1,0 +1,123 @@
+package org.keelfs.client.mount;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import com.google.protobuf.ByteString;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.keelfs.base.FileTrees;
+import org.keelfs.crypto.MasterKey;
+import org.keelfs.crypto.VolumeKeys;
+import org.keelfs.wire.proto.RestartProto.SpoolPart;
+
+final class SpoolFileTest {
+    private static final List<SpoolPart> PARTS = List.of(part("secret one"), part("secret two"));
+
+    private final VolumeKeys keys = VolumeKeys.of(MasterKey.random());
+    @TempDir Path stateDir;
+    private SpoolFile file;
+    private byte[] bytes;
+
+    private static SpoolPart part(String text) {
+        return SpoolPart.newBuilder().setRecord(ByteString.copyFromUtf8(text)).build();
+    }
+
+    @BeforeEach
+    void write() throws IOException {
+        file =
+                SpoolFile.write(
+                        stateDir,
+                        keys,
+                        sink -> {
+                            for (SpoolPart part : PARTS) {
+                                sink.accept(part);
+                            }
+                        });
+        bytes = Files.readAllBytes(file.path());
+    }
+
+    private static void assertRefused(SpoolFile file, byte[] content) throws IOException {
+        Files.write(file.path(), content);
+        assertThrows(IOException.class, () -> file.read(_ -> {}));
+        assertArrayEquals(content, Files.readAllBytes(file.path()));
+    }
+
+    @Test
+    void theNextMountReadsThePartsInTheirOrder() throws IOException {
+        assertEquals(List.of(file), SpoolFile.all(stateDir, keys));
+        List<SpoolPart> parts = new ArrayList<>();
+        file.read(parts::add);
+        assertEquals(PARTS, parts);
+        file.delete();
+        assertEquals(List.of(), SpoolFile.all(stateDir, keys));
+    }
+
+    @Test
+    void itHasNoPlainText() {
+        assertFalse(new String(bytes, ISO_8859_1).contains("secret"));
+    }
+
+    @Test
+    void onlyItsOwnerCanOpenIt() throws IOException {
+        assertEquals(
+                "rw-------",
+                PosixFilePermissions.toString(Files.getPosixFilePermissions(file.path())));
+    }
+
+    @Test
+    void aFailedWriteLeavesNothing() throws IOException {
+        List<Path> before = FileTrees.list(stateDir);
+        assertThrows(
+                IOException.class,
+                () ->
+                        SpoolFile.write(
+                                stateDir,
+                                keys,
+                                sink -> {
+                                    sink.accept(PARTS.getFirst());
+                                    throw new IOException("no space");
+                                }));
+        assertEquals(before, FileTrees.list(stateDir));
+    }
+
+    @Test
+    void aFileThatIsTruncatedAnywhereIsRefused() throws IOException {
+        for (int length = 0; length < bytes.length; length++) {
+            assertRefused(file, Arrays.copyOf(bytes, length));
+        }
+    }
+
+    @Test
+    void aFileThatIsDamagedAnywhereIsRefused() throws IOException {
+        for (int at = 0; at < bytes.length; at++) {
+            byte[] damaged = bytes.clone();
+            damaged[at] = (byte) ~damaged[at];
+            assertRefused(file, damaged);
+        }
+    }
+
+    @Test
+    void aFileThatLacksAPartIsRefused() throws IOException {
+        int second = Integer.BYTES + ByteBuffer.wrap(bytes).getInt();
+        assertRefused(file, Arrays.copyOfRange(bytes, second, bytes.length));
+    }
+
+    @Test
+    void aFileOfAnotherVolumeOrUnderAnotherNameIsRefused() throws IOException {
+        assertRefused(new SpoolFile(file.path(), VolumeKeys.of(MasterKey.random())), bytes);
+        assertRefused(new SpoolFile(file.path().resolveSibling("copy.spool"), keys), bytes);
+    }
+}
