@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.function.ObjIntConsumer;
@@ -185,8 +186,10 @@ public final class InodeLocks {
         List<RangeLock> found = new ArrayList<>();
         TreeMap<Long, RangeLock> ranges = held.get(range.owner());
         if (ranges != null) {
-            for (RangeLock lock : ranges.values()) {
-                if (lock.start() <= range.end() && lock.end() >= range.start()) {
+            long first = Objects.requireNonNullElse(ranges.floorKey(range.start()), range.start());
+            for (RangeLock lock : ranges.subMap(first, true, range.end(), true).values()) {
+                steps.take();
+                if (lock.end() >= range.start()) {
                     found.add(
                             lock.from(Math.max(range.start(), lock.start()))
                                     .upTo(Math.min(range.end(), lock.end())));

@@ -267,11 +267,17 @@ public final class LockTable {
         return LockResult.of(Status.DONE);
     }
 
-    /** No waiting request is granted before the kept locks are back in place. */
+    /**
+     * No waiting request is granted before the kept locks are back in place. Only a list with
+     * overlapping ranges, which no mount sends, can use up the steps.
+     */
     private LockResult keep(SessionId session, InodeId id, LockOp.Keep keep, LockEffects out) {
         if (delegatedTo(id) == null) {
             InodeLocks locks = waits.locks(id);
-            List<RangeLock> kept = keep.locks().stream().filter(locks::covers).toList();
+            List<RangeLock> kept =
+                    keep.locks().stream()
+                            .filter(lock -> waits.steps.areLeft() && locks.covers(lock))
+                            .toList();
             waits.on(id).stream()
                     .filter(wait -> wait.owner().session().equals(session))
                     .forEach(waits::leave);

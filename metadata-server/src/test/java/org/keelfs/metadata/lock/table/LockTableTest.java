@@ -7,8 +7,10 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Nested;
@@ -232,6 +234,95 @@ final class LockTableTest {
             lock(flock(B, false), FILE, true);
             assertEquals(Status.WAITING, lock(flock(A, true), FILE, true).status());
             assertEquals(Status.DONE, lock(flock(B, true), FILE, true).status());
+        }
+    }
+
+    /** A new process of a mount tells the server which locks it has taken over. */
+    @Nested
+    final class Takeovers {
+        private void keep(SessionId session, List<RangeLock> locks) {
+            assertEquals(Status.DONE, ask(session, FILE, new LockOp.Keep(locks)).status());
+        }
+
+        private static RangeLock shared(long start, long end) {
+            return new RangeLock(posix(A, 0, 0).owner(), false, start, end, 0);
+        }
+
+        @Test
+        void onlyTheLocksThatAreNotKeptGoToThoseWhoWait() {
+            share(FILE);
+            lock(posix(A, 0, 19), FILE, true);
+            lock(posix(B, 0, 9), FILE, true);
+            lock(posix(C, 10, 19), FILE, true);
+            out.take();
+            keep(A, List.of(posix(A, 0, 9)));
+            assertEquals(List.of("granted s3 300"), out.take());
+            assertEquals(List.of(posix(A, 0, 9), posix(C, 10, 19)), table.held(FILE));
+        }
+
+        @Test
+        void theWaitsOfTheSessionEnd() {
+            share(FILE);
+            lock(posix(B, 0, 9), FILE, true);
+            lock(posix(A, 0, 9), FILE, true);
+            lock(posix(C, 0, 9), FILE, true);
+            keep(A, List.of());
+            unlock(posix(B, 0, 9), FILE);
+            assertEquals(List.of(posix(C, 0, 9)), table.held(FILE));
+        }
+
+        @Test
+        void noLockIsGainedOrMadeExclusive() {
+            share(FILE);
+            lock(posix(B, 0, 9), FILE, true);
+            lock(shared(10, 19), FILE, true);
+            keep(A, List.of(posix(A, 0, 9), posix(A, 10, 19), posix(A, 20, 29)));
+            assertEquals(List.of(posix(B, 0, 9)), table.held(FILE));
+        }
+
+        @Test
+        void aDelegationIsHandedOver() {
+            assertTrue(lock(posix(A, 0, 9), FILE, true).delegated());
+            keep(A, List.of(posix(A, 20, 29)));
+            assertNull(table.delegatedTo(FILE));
+            assertEquals(List.of(posix(A, 20, 29)), table.held(FILE));
+        }
+
+        @Test
+        void theDelegationOfAnotherSessionIsLeftAlone() {
+            assertTrue(lock(posix(B, 0, 9), FILE, true).delegated());
+            keep(A, List.of(posix(A, 0, 9)));
+            assertEquals(B, table.delegatedTo(FILE));
+            assertEquals(List.of(), table.held(FILE));
+            assertEquals(List.of(), out.take());
+        }
+
+        private List<RangeLock> holdManyRanges() {
+            List<RangeLock> many =
+                    LongStream.range(0, 2_000).mapToObj(i -> posix(A, 2 * i, 2 * i)).toList();
+            assertTrue(lock(many.getFirst(), FILE, true).delegated());
+            keep(A, many);
+            return many;
+        }
+
+        @Test
+        void thousandsOfExclusiveLocksCanBeKeptAsSharedOnes() {
+            List<RangeLock> kept =
+                    holdManyRanges().stream()
+                            .map(held -> shared(held.start(), held.end()))
+                            .toList();
+            keep(A, kept);
+            assertEquals(kept, table.held(FILE));
+        }
+
+        /** No mount lists overlapping ranges, each of which the table compares with all locks. */
+        @Test
+        void theComparisonsHaveALimit() {
+            RangeLock held = holdManyRanges().getFirst();
+            var kept = new ArrayList<>(Collections.nCopies(2_000, shared(0, RangeLock.END_MAX)));
+            kept.add(held);
+            keep(A, kept);
+            assertEquals(List.of(), table.held(FILE));
         }
     }
 
