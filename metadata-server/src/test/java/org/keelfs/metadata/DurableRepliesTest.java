@@ -18,6 +18,8 @@ import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.base.Errno;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.tls.Role;
+import org.keelfs.wire.proto.MetadataProto.ClaimSessionReply;
+import org.keelfs.wire.proto.MetadataProto.ClaimSessionRequest;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionReply;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionRequest;
 import org.keelfs.wire.proto.MetadataProto.Command;
@@ -25,6 +27,8 @@ import org.keelfs.wire.proto.MetadataProto.HeartbeatReply;
 import org.keelfs.wire.proto.MetadataProto.HeartbeatRequest;
 import org.keelfs.wire.proto.MetadataProto.LeaseMode;
 import org.keelfs.wire.proto.MetadataProto.LookupReply;
+import org.keelfs.wire.proto.MetadataProto.TakeOverReply;
+import org.keelfs.wire.proto.MetadataProto.TakeOverRequest;
 
 /** No answer shows a record that a power cut or a failover can still undo. */
 @Timeout(60)
@@ -83,6 +87,16 @@ final class DurableRepliesTest {
         assertWaitForTheLog(removed, own, byName, byNumber);
         assertEquals(Errno.ENOENT.number(), byName.join().getErrno());
         assertEquals(Errno.ESTALE.number(), byNumber.join().getErrno());
+    }
+
+    @Test
+    void aClaimAndWhatASuccessorLearns() {
+        log.hold();
+        var claim = ClaimSessionRequest.newBuilder().setSession(a.session).setSequence(1).build();
+        var claimed = a.askAsync(Rpcs.CLAIM_SESSION, claim, ClaimSessionReply.parser());
+        await().until(log::holdsARecord);
+        var takeOver = TakeOverRequest.newBuilder().setSession(a.session).build();
+        assertWaitForTheLog(claimed, a.askAsync(Rpcs.TAKE_OVER, takeOver, TakeOverReply.parser()));
     }
 
     @Test

@@ -71,7 +71,7 @@ public record MountService(
     /** Adds the calls that this service handles. */
     public void addTo(RpcRoutes routes) {
         routes.add(Rpcs.OPEN_SESSION, sessions::open);
-        routes.add(Rpcs.CLAIM_SESSION, sessions::claim);
+        routes.add(Rpcs.CLAIM_SESSION, (rpc, request) -> sessions.claim(rpc, request, gate));
         add(routes, Rpcs.TAKE_OVER, TakeOverRequest::getSession, this::takeOver);
         routes.add(Rpcs.RENEW, sessions::renew);
         routes.add(Rpcs.CLOSE_SESSION, sessions::close);

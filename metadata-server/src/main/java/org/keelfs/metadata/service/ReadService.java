@@ -587,7 +587,12 @@ public final class ReadService {
                     .setInode(shown.encoded())
                     .build();
         }
-        return KeptLease.newBuilder().setGone(log.read(tables -> tables.inode(id) == null)).build();
+        boolean exists =
+                log.read(
+                        tables ->
+                                tables.inode(id) instanceof InodeRow row
+                                        && row.volume() == session.volume());
+        return KeptLease.newBuilder().setGone(!exists).build();
     }
 
     private static AcquireLeaseReply refusedLease(Errno errno) {

@@ -162,6 +162,14 @@ public final class SessionGate {
         return budgets;
     }
 
+    /** Throws BUSY if the reply that a claim records would exceed the limit of its session. */
+    void admitClaim(String holder, Session session, long sequence) {
+        if (session.privileges().isUnprivileged()
+                && log.read(tables -> tables.session(session.id())) instanceof SessionRow row) {
+            rows.admitReplies(row, holder, sequence, row.acknowledgedSequence());
+        }
+    }
+
     /**
      * Checks the budgets for the batch of an unprivileged session, just before it is applied.
      * Throws BUSY if one is exceeded.

@@ -48,6 +48,40 @@ final class SessionRowLimits {
     }
 
     /**
+     * Admits the recorded replies up to a sequence number.
+     *
+     * @param acknowledged the number up to which the same record deletes replies
+     * @throws RpcException BUSY if they would exceed the limit
+     */
+    void admitReplies(SessionRow row, String holder, long last, long acknowledged) {
+        Map<SessionId, Counts> all = ofCertificate(row);
+        Counts own = all.computeIfAbsent(row.id(), _ -> new Counts());
+        own.answers = Math.max(0, row.answeredSequence() - row.acknowledgedSequence());
+        long answers = Math.max(row.answeredSequence(), last) - acknowledged;
+        if (answers > Math.max(own.answers, CommandQueue.BATCH_COMMANDS_MAX)
+                && answers - own.answers
+                        > ANSWERS_MAX
+                                - all.values().stream().mapToLong(each -> each.answers).sum()) {
+            throw sessions.budgets().busy(holder, "unacknowledged replies");
+        }
+        own.answers = Math.max(0, answers);
+    }
+
+    private Map<SessionId, Counts> ofCertificate(SessionRow row) {
+        var certificate = ByteString.copyFrom(row.certificate());
+        if (!holders.containsKey(certificate)) {
+            holders.values()
+                    .removeIf(
+                            each ->
+                                    each.keySet().stream()
+                                            .allMatch(id -> sessions.find(id) == null));
+        }
+        Map<SessionId, Counts> all = holders.computeIfAbsent(certificate, _ -> new HashMap<>());
+        all.keySet().removeIf(id -> sessions.find(id) == null);
+        return all;
+    }
+
+    /**
      * Admits a batch that is about to be applied. PIN commands over the limit are marked to fail
      * with ENOSPC.
      *
@@ -59,28 +93,13 @@ final class SessionRowLimits {
             String holder,
             SubmitRequest request,
             List<IssuedCommand> commands) {
-        var certificate = ByteString.copyFrom(row.certificate());
-        if (!holders.containsKey(certificate)) {
-            holders.values()
-                    .removeIf(
-                            each ->
-                                    each.keySet().stream()
-                                            .allMatch(id -> sessions.find(id) == null));
-        }
-        Map<SessionId, Counts> all = holders.computeIfAbsent(certificate, _ -> new HashMap<>());
-        all.keySet().removeIf(id -> sessions.find(id) == null);
+        admitReplies(
+                row,
+                holder,
+                request.getFirstSequence() + commands.size() - 1,
+                SubmitTransaction.acknowledged(row, request.getAcknowledgedSequence()));
+        Map<SessionId, Counts> all = ofCertificate(row);
         Counts own = all.computeIfAbsent(row.id(), _ -> new Counts());
-        own.answers = Math.max(0, row.answeredSequence() - row.acknowledgedSequence());
-        long answers =
-                Math.max(row.answeredSequence(), request.getFirstSequence() + commands.size() - 1)
-                        - SubmitTransaction.acknowledged(row, request.getAcknowledgedSequence());
-        if (answers > Math.max(own.answers, CommandQueue.BATCH_COMMANDS_MAX)
-                && answers - own.answers
-                        > ANSWERS_MAX
-                                - all.values().stream().mapToLong(each -> each.answers).sum()) {
-            throw sessions.budgets().busy(holder, "unacknowledged replies");
-        }
-        own.answers = Math.max(0, answers);
         if (own.pinCommands > Math.max(CommandQueue.BATCH_COMMANDS_MAX, own.pins / RECOUNT_SHARE)) {
             own.pins = tables.pinsOf(row.id(), PINS_MAX).size();
             own.pinCommands = 0;

@@ -499,13 +499,14 @@ public final class SessionService {
     }
 
     /** Answers a claim for another session of the caller's certificate. */
-    void claim(RpcRequest rpc, ClaimSessionRequest request) {
+    void claim(RpcRequest rpc, ClaimSessionRequest request, SessionGate gate) {
         var id = new SessionId(request.getSession());
         if (!(sessions.find(id) instanceof Session session
                 && session.subject().equals(rpc.peer().subject()))) {
             rpc.reply(ClaimSessionReply.getDefaultInstance());
             return;
         }
+        gate.admitClaim(rpc.callerName(), session, request.getSequence());
         var claim = new ClaimTransaction(id, request.getSequence(), request.getToken());
         CallReplies.send(
                 rpc,
