@@ -12,6 +12,8 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.api.Call;
@@ -214,6 +216,22 @@ class JobsTest {
         sessions.put(300, 300);
         jobs.onCommandLost(jobOf(300));
         assertFalse(mayChange(300));
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void lostDataOfAWriterThatHasEndedFailsOneChangeOfItsJob(boolean endsBeforeTheLoss) {
+        Job job = jobOf(CHILD);
+        if (endsBeforeTheLoss) {
+            running.remove(CHILD);
+        }
+        jobs.onDataLost(job, CHILD, InodeId.ROOT, () -> true);
+        running.remove(CHILD);
+        jobs.sweep();
+        jobs.sweep();
+        assertTrue(mayChange(OTHER_SHELL));
+        assertFalse(mayChange(SHELL));
+        assertTrue(mayChange(SHELL));
     }
 
     @Test
