@@ -4,6 +4,7 @@ import java.lang.reflect.Proxy;
 import java.util.List;
 import java.util.NavigableMap;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import org.keelfs.base.Clock;
 import org.keelfs.client.api.AtimePolicy;
 import org.keelfs.client.api.Call;
@@ -96,6 +97,8 @@ final class OneMount implements AutoCloseable {
                                 return given;
                             } else if (type == boolean.class) {
                                 return false;
+                            } else if (method.getName().equals("flushTogether")) {
+                                return CompletableFuture.completedFuture(true);
                             } else if (type == int.class) {
                                 return 0;
                             } else if (type == long.class) {
