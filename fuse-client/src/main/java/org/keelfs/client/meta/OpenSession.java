@@ -105,6 +105,7 @@ final class OpenSession {
     /** Makes this the session that a successor continues, in place of the previous one. */
     void replaceInRecord(@Nullable OpenSession previous) {
         recorded.set(new Fact.Session(opened));
+        recordedReclaim.set(new Fact.Reclaimed(id, reclaimedIncarnation, resumingIncarnation));
         if (previous != null) {
             previous.recorded.clear();
             previous.recordedReclaim.clear();

@@ -1,16 +1,19 @@
 package org.keelfs.client.meta;
 
 import com.google.protobuf.ByteString;
+import java.io.IOException;
 import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Release;
+import org.keelfs.client.restart.Fact;
 import org.keelfs.rpc.RpcCaller;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionRequest;
+import org.keelfs.wire.proto.MetadataProto.RenewRequest;
 
 /** Opens sessions of one mount, one at a time. */
 final class SessionOpener {
@@ -76,6 +79,24 @@ final class SessionOpener {
         mountId = id;
     }
 
+    /**
+     * Keeps the server from suspending the session of the previous process, while this one waits
+     * for its first session and for the keys. Never waits.
+     */
+    private void renewInherited() {
+        if (!config.record().isKept()) {
+            return;
+        }
+        try {
+            for (Fact.Reclaimed old : config.record().peek().of(Fact.Reclaimed.class).toList()) {
+                var request = RenewRequest.newBuilder().setSession(old.session()).setAside(true);
+                var _ = rpc.call(Rpcs.RENEW, request.build(), ATTEMPT_MS);
+            }
+        } catch (IOException e) {
+            throw new FsException(Errno.EIO, "cannot read the mount's record: " + e, e);
+        }
+    }
+
     private OpenSessionReply ask() {
         OpenSessionRequest request =
                 OpenSessionRequest.newBuilder()
@@ -89,6 +110,9 @@ final class SessionOpener {
         long deadlineNs = limit.next();
         while (true) {
             try {
+                if (volumeId == 0) {
+                    renewInherited();
+                }
                 return ServerReplies.await(
                         rpc.call(Rpcs.OPEN_SESSION, request, ATTEMPT_MS),
                         "metadata server, OPEN_SESSION");

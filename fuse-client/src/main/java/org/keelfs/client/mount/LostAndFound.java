@@ -120,17 +120,18 @@ final class LostAndFound {
         thread.start();
     }
 
-    /**
-     * Waits a short time for the files that are left, and writes the rest to the spool. Returns the
-     * paths of that rest. Only the first call does anything.
-     */
-    List<String> stop() {
-        if (isStopped.getAndSet(true)) {
-            return List.of();
-        }
+    /** Waits a short time for the files that are left. */
+    void awaitKept() {
         long beganNs = System.nanoTime();
         while (lost.heldBytes() > 0 && System.nanoTime() - beganNs < END.toNanos()) {
             LockSupport.parkNanos(POLL.toNanos());
+        }
+    }
+
+    /** Writes the files that are left to the spool, and returns their paths. Runs once. */
+    List<String> stop() {
+        if (isStopped.getAndSet(true)) {
+            return List.of();
         }
         List<LostFiles.LostFile> left = lost.held();
         thread.interrupt();

@@ -6,6 +6,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -253,7 +254,6 @@ public final class Mount {
             onStopping();
             LOG.info("Unmounted {}", dir);
             spools.stop();
-            lostAndFound.stop();
             exitCode = finish();
             return exitCode;
         } catch (RuntimeException e) {
@@ -362,12 +362,17 @@ public final class Mount {
     }
 
     private int finish() {
-        if (stack.flush().isEmpty()) {
-            onEnding();
-            stack.close();
-            return CLEAN;
+        if (!stack.flush().isEmpty()) {
+            return keepUnsaved();
         }
-        return keepUnsaved();
+        lostAndFound.awaitKept();
+        List<String> spooled = lostAndFound.stop();
+        if (!spooled.isEmpty()) {
+            new UnsavedFiles(spooled, true).write(config.stateDir());
+        }
+        onEnding();
+        stack.close();
+        return spooled.isEmpty() ? CLEAN : UNSAVED;
     }
 
     /**
@@ -379,7 +384,10 @@ public final class Mount {
             return UNSAVED;
         }
         exitCode = UNSAVED;
-        List<String> unsaved = stack.unsaved();
+        List<String> unsaved =
+                Stream.concat(stack.unsaved().stream(), lostAndFound.stop().stream())
+                        .distinct()
+                        .toList();
         try {
             Path file = new SpoolWriter(stack.parts(), config.stateDir()).keepSession();
             unsaved.forEach(name -> LOG.error("Unsaved data is kept for the next mount: {}", name));

@@ -215,11 +215,8 @@ final class SpoolRestorer {
             return false;
         }
         for (SpooledFile each : image.files) {
-            each.getNamesList().forEach(client.parts().cache()::sawAt);
             each.getNamesList().forEach(mount.parts().cache()::sawAt);
-            if (each.hasAttributes()) {
-                client.vfs().lostFiles().expect(AttributesCodec.decode(each.getAttributes()));
-            }
+            client.vfs().lostFiles().expect(each);
         }
         var claimed = new Fact.NextCommand(head.getSession(), head.getNextCommand() + 1);
         store(
@@ -243,6 +240,7 @@ final class SpoolRestorer {
         synchronized (this) {
             if (!isStopped) {
                 continued = null;
+                now.lostAndFound.awaitKept();
                 var _ = now.lostAndFound.stop();
                 client.vfs().finalFlush().lost().forEach(mount.vfs()::onLostEarlier);
                 now.file.delete();

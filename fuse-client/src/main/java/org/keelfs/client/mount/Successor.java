@@ -44,6 +44,9 @@ public final class Successor {
     private static final Duration CONNECTION_POLL = Duration.ofMillis(200);
     private static final Duration RETRY = Duration.ofSeconds(1);
 
+    /** The supervisor starts four successors, so this makes 10 minutes. */
+    private static final Duration REPAIR_MAX = Duration.ofSeconds(150);
+
     /** A signal lets a takeover finish for this long, so that the mount can end cleanly. */
     private static final Duration TAKEOVER_MAX = Duration.ofSeconds(15);
 
@@ -242,18 +245,26 @@ public final class Successor {
         return mount;
     }
 
-    /** Applications wait for unreachable servers, as they would without the crash. */
+    /**
+     * Applications wait for unreachable servers, as they would without the crash. With dirty data
+     * they also wait a while for the repair of another cause, such as a missing password file.
+     */
     private Mount openPatiently() {
+        long beganNs = System.nanoTime();
         while (true) {
             try {
                 Mount mount = open();
                 opened = mount;
                 return mount;
             } catch (FsException e) {
-                if (!ServerReplies.isOutage(e)) {
+                if (ServerReplies.isOutage(e)) {
+                    LOG.warn("Waiting for the metadata server: {}", e.getMessage());
+                } else if (System.nanoTime() - beganNs < REPAIR_MAX.toNanos()
+                        && !record.pages().dirty().isEmpty()) {
+                    LOG.error("Unsaved data waits until this is corrected: {}", e.getMessage());
+                } else {
                     throw e;
                 }
-                LOG.warn("Waiting for the metadata server: {}", e.getMessage());
                 Poll.pause(RETRY);
             }
         }
@@ -347,7 +358,10 @@ public final class Successor {
         int code = Mount.UNSAVED;
         try {
             if (opened instanceof Mount mount && mount.stack().takeover().hasSession()) {
-                code = mount.stack().unsaved().isEmpty() ? Mount.CLEAN : mount.keepUnsaved();
+                ClientStack stack = mount.stack();
+                boolean isSaved =
+                        stack.unsaved().isEmpty() && stack.vfs().lostFiles().held().isEmpty();
+                code = isSaved ? Mount.CLEAN : mount.keepUnsaved();
             } else {
                 // Without a session, this process has no key for the spool.
                 List<String> unsaved =

@@ -12,6 +12,7 @@ import org.keelfs.wire.proto.MetadataProto.Attr;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
 import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
 import org.keelfs.wire.proto.RestartProto.DecidedCommand;
+import org.keelfs.wire.proto.RestartProto.SpooledFile;
 
 /**
  * An entry of the {@link MountRecord}: something that the next process of the mount must know if
@@ -191,6 +192,9 @@ public sealed interface Fact {
 
     /** The last attributes of a removed inode that may be a working directory or an open pipe. */
     record Removed(Attr attributes) implements Fact {}
+
+    /** The owner and the path of a file with unsaved writes, which lost+found would need. */
+    record LastKnown(SpooledFile file) implements Fact {}
 
     /** A step of a request of the kernel that may have no reply yet ({@link Receipt}). */
     sealed interface OfRequest extends Fact {

@@ -21,6 +21,7 @@ import org.keelfs.wire.proto.MetadataProto.Attr;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
 import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
 import org.keelfs.wire.proto.RestartProto.DecidedCommand;
+import org.keelfs.wire.proto.RestartProto.SpooledFile;
 
 /**
  * Converts a fact to 64-bit words for the {@link MountRecord}, and back. The first word is the kind
@@ -102,6 +103,7 @@ final class FactCodec {
                             stamp.counter(),
                             stamp.session());
             case Fact.InDoubt f -> words(42, f.request());
+            case Fact.LastKnown f -> with(f.file().toByteArray(), 43);
         };
     }
 
@@ -193,9 +195,9 @@ final class FactCodec {
                 number);
     }
 
-    /** Whether these words describe the mount as a whole, and so change only in a takeover. */
+    /** Whether these words describe the mount or its session as a whole, and so rarely change. */
     static boolean isOfMount(long[] words) {
-        return words[0] >= 1 && words[0] <= 3;
+        return (words[0] >= 1 && words[0] <= 3) || words[0] == 22;
     }
 
     /**
@@ -268,6 +270,7 @@ final class FactCodec {
             case 40 -> new Fact.HandleOpened(w[1], w[2]);
             case 41 -> new Fact.Stamped(w[1], w[2], w[3], new Timestamp(w[4], w[5], w[6]));
             case 42 -> new Fact.InDoubt(w[1]);
+            case 43 -> new Fact.LastKnown(SpooledFile.parseFrom(bytes(w, 1)));
             default -> throw new FsException(Errno.EINVAL, "an entry of the unknown kind " + w[0]);
         };
     }

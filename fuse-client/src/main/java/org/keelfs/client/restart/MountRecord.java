@@ -104,7 +104,10 @@ public final class MountRecord {
         }
     }
 
-    /** The process and the identity of the mount, while another process may still serve it. */
+    /**
+     * The process, the identity and the session of the mount, while another process may still serve
+     * it.
+     */
     public synchronized Facts peek() throws IOException {
         return new Facts(
                 new Slots(memory())

@@ -8,6 +8,8 @@ import java.util.function.IntFunction;
 import java.util.function.Predicate;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.Job;
+import org.keelfs.client.cache.CachedInode;
+import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.data.FileData;
 import org.keelfs.client.inode.FileState;
 import org.keelfs.client.inode.FileStates;
@@ -15,12 +17,15 @@ import org.keelfs.client.inode.InodeAccess;
 import org.keelfs.client.inode.OwnedFile;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.client.restart.Fact;
+import org.keelfs.client.restart.Fact.LastKnown;
 import org.keelfs.client.restart.Fact.UnsavedWrite;
 import org.keelfs.client.restart.MountRecord;
 import org.keelfs.client.restart.MountRecord.Cell;
 import org.keelfs.client.restart.MountRecord.Facts;
 import org.keelfs.client.restart.Receipt;
 import org.keelfs.model.InodeId;
+import org.keelfs.wire.AttributesCodec;
+import org.keelfs.wire.proto.RestartProto.SpooledFile;
 
 /**
  * Tracks which jobs have written to files that are not saved yet, and when. This determines which
@@ -53,14 +58,20 @@ final class FileWriters {
     /** The lists are not changed after they are put here. The latest writer comes last. */
     private final Map<InodeId, List<Writes>> byFile = new ConcurrentHashMap<>();
 
+    /** The {@link LastKnown} of each file in {@link #byFile}. */
+    private final Map<InodeId, Cell> described = new ConcurrentHashMap<>();
+
+    private final MetadataCache cache;
     private final MountRecord record;
 
     FileWriters(
+            MetadataCache cache,
             FileData data,
             FileStates states,
             InodeAccess access,
             NamespaceWriter writer,
             MountRecord record) {
+        this.cache = cache;
         this.record = record;
         this.data = data;
         this.states = states;
@@ -81,6 +92,9 @@ final class FileWriters {
         boolean hasJob = !call.job().equals(Job.NONE);
         if (!hasJob && !byFile.containsKey(state.inode)) {
             return;
+        }
+        if (record.isKept() && !described.containsKey(state.inode)) {
+            describe(state.inode);
         }
         long nowNs = System.nanoTime();
         // The store into a page that the kernel writes back may be much older.
@@ -115,6 +129,23 @@ final class FileWriters {
         call.job().requireRunning();
     }
 
+    private void describe(InodeId inode) {
+        var file =
+                SpooledFile.newBuilder()
+                        .setInode(inode.value())
+                        .addAllNames(cache.namesOf(List.of(inode)));
+        if (cache.inode(inode) instanceof CachedInode known) {
+            file.setAttributes(AttributesCodec.encode(known.attributes()));
+        }
+        keep(new LastKnown(file.build()));
+    }
+
+    private void keep(LastKnown known) {
+        described
+                .computeIfAbsent(new InodeId(known.file().getInode()), _ -> record.cell())
+                .set(known);
+    }
+
     private void add(InodeId inode, List<Writes> others, Writes last) {
         last.recorded.set(
                 new UnsavedWrite(inode, last.job.id(), last.thread, last.firstNs, last.lastNs));
@@ -136,6 +167,9 @@ final class FileWriters {
                                                 write.firstNs(),
                                                 write.lastNs(),
                                                 record.cell())));
+        facts.of(LastKnown.class)
+                .filter(known -> byFile.containsKey(new InodeId(known.file().getInode())))
+                .forEach(this::keep);
     }
 
     private boolean isSaved(FileState state) {
@@ -178,6 +212,9 @@ final class FileWriters {
             if (state != null && isSaved(state)) {
                 of(inode).forEach(writes -> writes.recorded.clear());
                 byFile.remove(inode);
+                if (described.remove(inode) instanceof Cell cell) {
+                    cell.clear();
+                }
             }
         }
     }

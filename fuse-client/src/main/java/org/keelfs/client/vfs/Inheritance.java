@@ -62,6 +62,7 @@ public final class Inheritance {
     private final KernelNames kernelNames;
     private final DirectOperations direct;
     private final NamespaceClient server;
+    private final LostFiles lostFiles;
 
     private final Map<InodeId, Fact.PendingFile> pending = new HashMap<>();
 
@@ -77,7 +78,9 @@ public final class Inheritance {
             UnlinkGrace grace,
             KernelNames kernelNames,
             DirectOperations direct,
-            NamespaceClient server) {
+            NamespaceClient server,
+            LostFiles lostFiles) {
+        this.lostFiles = lostFiles;
         this.parts = resumption.parts();
         this.resumption = resumption;
         this.handles = handles;
@@ -118,6 +121,7 @@ public final class Inheritance {
                                 handles.file(handle) instanceof FileHandle file ? file.inode : null,
                         jobOf);
         parts.writers().inherit(facts, jobOf);
+        facts.of(Fact.LastKnown.class).forEach(known -> lostFiles.expect(known.file()));
         restoreLeases(facts);
         facts.of(Fact.StalePages.class)
                 .forEach(

@@ -19,6 +19,8 @@ import org.keelfs.client.data.FileData;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SectorRun;
+import org.keelfs.wire.AttributesCodec;
+import org.keelfs.wire.proto.RestartProto.SpooledFile;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -59,9 +61,13 @@ public final class LostFiles {
         this.data = data;
     }
 
-    /** Gives the last known attributes of a file whose data comes from the spool. */
-    public synchronized void expect(Attributes file) {
-        expected.put(file.inode(), file);
+    /** Learns the last known names and attributes of a file that an earlier process has written. */
+    public synchronized void expect(SpooledFile file) {
+        file.getNamesList().forEach(cache::sawAt);
+        if (file.hasAttributes()) {
+            expected.put(
+                    new InodeId(file.getInode()), AttributesCodec.decode(file.getAttributes()));
+        }
     }
 
     /** The files that are not released yet. */

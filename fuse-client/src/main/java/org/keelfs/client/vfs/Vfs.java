@@ -158,7 +158,7 @@ public final class Vfs implements FileSystem {
         var usage = new PendingUsage(writer, data, states, writeBacks, unlinkGrace);
         this.quotas = new MountQuotas(session, reader, usage, cache::path);
         this.jobs = options.jobs();
-        this.writers = new FileWriters(data, states, access, writer, options.record());
+        this.writers = new FileWriters(cache, data, states, access, writer, options.record());
         VfsParts parts = parts(pins, session::execute);
         this.accessTimes =
                 new AccessTimes(access, clock, options.atimePolicy(), handles, reader, writeBacks);
@@ -320,7 +320,14 @@ public final class Vfs implements FileSystem {
     /** Returns the steps with which this process takes over from the previous one. */
     public Inheritance inheritance() {
         return new Inheritance(
-                resumption, handles, jobs, unlinkGrace, kernelNames, files.direct, meta);
+                resumption,
+                handles,
+                jobs,
+                unlinkGrace,
+                kernelNames,
+                files.direct,
+                meta,
+                lostFiles());
     }
 
     /** The last known attributes of a file, with the size that applications see, or null. */

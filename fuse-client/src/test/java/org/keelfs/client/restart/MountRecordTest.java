@@ -68,6 +68,7 @@ final class MountRecordTest {
         {40, 21, 22},
         {41, 21, 22, 23, 24, 25, 26},
         {42, 21},
+        {43, 0},
     };
 
     private final PrivateMemory memory = new PrivateMemory();

@@ -1,5 +1,9 @@
 package org.keelfs.it.scene;
 
+import org.keelfs.model.InodeId;
+
+import org.keelfs.model.InodeId;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -217,6 +221,48 @@ final class RestartScenesTest {
                 assertEquals(Errno.EIO, e.errno());
             }
         }
+    }
+
+    /** The successor cannot open its first session, which needs the disk. */
+    @Scene("programs=0 servers=1")
+    void aSuccessorThatWaitsForTheServerKeepsTheSessionAlive(Simulation run)
+            throws InterruptedException {
+        var shell = MountShell.on(run, 1);
+        shell.append("file", "x");
+        Thread crash;
+        try (var _ = run.faults().begin(FaultKind.HUNG_DISK, run.cluster().leader())) {
+            crash = Thread.startVirtualThread(() -> run.faults().crash(first(run)));
+            VirtualTime.sleep(20 * S);
+        }
+        crash.join();
+        shell.append("file", "y");
+    }
+
+    /** Such a host can save a file only in the name of its owner. */
+    @Scene("programs=0 level=2 limited=1 dirty-ms=3000")
+    void aConflictAfterACrashLeavesTheDataInLostAndFound(Simulation run)
+            throws InterruptedException {
+        var shell = MountShell.on(run, 1);
+        shell.append("report", "old");
+        Thread crash;
+        try (var _ = run.faults().begin(FaultKind.ISOLATE, first(run))) {
+            try (Descriptor file = shell.open("report")) {
+                file.write(0, bytes("new"), false);
+            }
+            crash = Thread.startVirtualThread(() -> run.faults().crash(first(run)));
+            MountShell.on(run, 2).write("report", 0, bytes("won"));
+        }
+        crash.join();
+        VirtualTime.sleep(5 * S);
+        var other = MountShell.on(run, 2);
+        String path =
+                other.process().list(InodeId.ROOT, false).stream().map(entry -> entry.name().toString()).filter(name -> name.startsWith("lost+found"))
+                        .findFirst()
+                        .orElseThrow();
+        path += "/" + other.list(path).getFirst();
+        path += "/" + other.list(path).getFirst();
+        assertTrue(path.endsWith("-report"), path);
+        assertEquals("new", other.text(path));
     }
 
     /** The server dies at each step of a restart. */
