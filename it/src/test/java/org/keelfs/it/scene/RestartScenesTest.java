@@ -235,6 +235,24 @@ final class RestartScenesTest {
         shell.append("file", "y");
     }
 
+    /** The new server knows no lease until the successor has reclaimed it. */
+    @Scene("programs=0 servers=1 dirty-ms=3000")
+    void dirtyDataSurvivesACrashDuringARestartOfTheServer(Simulation run)
+            throws InterruptedException {
+        var shell = MountShell.on(run, 1);
+        Thread crash;
+        try (Descriptor file = shell.open("file")) {
+            file.fsync(false);
+            file.write(0, bytes("new"), false);
+            try (var _ = run.faults().begin(FaultKind.KILL, run.cluster().leader())) {
+                crash = Thread.startVirtualThread(() -> run.faults().crash(first(run)));
+                VirtualTime.sleep(S);
+            }
+            crash.join();
+        }
+        assertEquals("new", MountShell.on(run, 2).text("file"));
+    }
+
     /** Such a host can save a file only in the name of its owner. */
     @Scene("programs=0 level=2 limited=1 dirty-ms=3000")
     void aConflictAfterACrashLeavesTheDataInLostAndFound(Simulation run)

@@ -113,6 +113,7 @@ public record MountService(
     }
 
     private void takeOver(RpcRequest rpc, Session session, TakeOverRequest request) {
+        sessions.requireReclaimed(session);
         var reply = TakeOverReply.newBuilder();
         request.getInodesList()
                 .forEach(inode -> reply.addLeases(reads.describeKept(session, new InodeId(inode))));

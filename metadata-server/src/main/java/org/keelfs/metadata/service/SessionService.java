@@ -359,6 +359,13 @@ public final class SessionService {
         return session;
     }
 
+    /** Throws BUSY while this server has yet to learn which leases the session holds. */
+    void requireReclaimed(Session session) {
+        if (leases.table().isReclaiming(session.id())) {
+            throw new RpcException(RpcStatus.BUSY, "the session has not reclaimed its leases yet");
+        }
+    }
+
     /** Like {@link #require}, but for a request that a suspended session may also make. */
     Session requireOpen(RpcRequest rpc, long id) {
         Session session = sessions.require(id, rpc.peer());
