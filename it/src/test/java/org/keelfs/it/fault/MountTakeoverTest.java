@@ -137,9 +137,9 @@ final class MountTakeoverTest {
     void aCrashKeepsUnsyncedDataAndQueuedChanges() {
         run(
                 """
-                echo synced >$A/read; echo base >$A/log; seq 50000 | tee expected >$A/source; mkdir $A/d; sync $A/* $A
-                signal STOP node1 node2 node3; unsent ">>$A/log" more; gzip -k $A/source
-                signal STOP metadata1; mkdir $A/d/one; mv $A/d/{one,two}; crash; signal CONT metadata1 node1 node2 node3
+                echo synced >$A/read; echo base >$A/log; seq 50000 | tee expected >$A/source; sync $A/*
+                signal STOP node1 node2 node3; unsent ">>$A/log" more; timeout 20 setsid -w gzip -k $A/source
+                mkdir $A/d; signal STOP metadata1; timeout 20 mkdir $A/d/one; timeout 20 mv $A/d/{one,two}; crash; signal CONT metadata1 node1 node2 node3
                 is "$(<$A/read)" synced; rm $A/source; exits 0 $KEELFS sync $A
                 zcat $B/source.gz | cmp - expected; is "$(xargs <$B/log) $(ls $B/d)" 'base more two'
                 shows '^crash: .*mnt1 .*no change was lost'
@@ -271,7 +271,8 @@ final class MountTakeoverTest {
                 except OSError as e: sys.exit(e.strerror != "Input/output error")
                 END
                 await '[ -e ready ]'; kill -STOP $(children); echo other 1<>$B/mapped; kill -9 $(children) # The lease is broken.
-                stat -f m >/dev/null; touch go; wait $mapper; is "$(head -qn 1 {m/$N,$B}/mapped | xargs)" 'other other'
+                await "grep -q 'mapped pages are dropped' log"; exits 1 cat m/$N/mapped; says 'Input/output error'
+                touch go; wait $mapper; is "$(head -qn 1 {m/$N,$B}/mapped | xargs)" 'other other'
                 $KEELFS umount m; wait $mounter
                 """);
     }

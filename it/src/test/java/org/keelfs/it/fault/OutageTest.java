@@ -97,8 +97,8 @@ signal CONT node1 node2 node3 metadata1; is $(<$B/dirty) dirty
         hosts.run(
                 """
                 spool=$D/data/mount3/spool; is_stored() { [ -z "$(ls $spool)" ]; }
-                echo base >$C/f; sync $C/f $C; mount=$(<$D/pid/mount3.pid); seq -f secret%g 50000 >expected
-                signal STOP node1 node2 node3; echo more >>$C/f; cp expected $C/secret; signal STOP metadata1; signal TERM mount3
+                echo base >$C/f; : >$C/secret; sync $C/*; mount=$(<$D/pid/mount3.pid); seq -f secret%g 50000 >expected
+                signal STOP node1 node2 node3; setsid -w sh -c "cat expected >>$C/secret"; echo more >>$C/f; signal STOP metadata1; signal TERM mount3
                 await '[ ! -e /proc/$mount/exe ]'; grep "kept for the next mount: /$N/f" $D/log/mount3.log
                 exits 1 grep " $D/mnt3 " /proc/mounts
                 [ $(cat $spool/* | wc -c) -gt $(wc -c <expected) ]; exits 1 grep -r secret $spool; cp -a $spool copy

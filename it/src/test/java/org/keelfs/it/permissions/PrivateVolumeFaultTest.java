@@ -88,7 +88,7 @@ final class PrivateVolumeFaultTest {
         start alice diary; exec 7>>alice.mnt/file
         on alice volume rekey diary; echo one >&7; keelfs mount --restart alice.mnt
         exec 8<>alice.mnt/nameless; echo stored >&8; sync alice.mnt/nameless; rm alice.mnt/nameless
-        echo two >&7; kill -STOP $(<$RUN/pid/node1.pid); echo dirty >&8; mkdir alice.mnt/new; echo closed >alice.mnt/new/file
+        mkdir alice.mnt/new; exec 9>alice.mnt/new/file; echo two >&7; kill -STOP $(<$RUN/pid/node1.pid); echo dirty >&8; echo closed >&9; exec 9>&-
         kill -9 $(sed -n 's/.*Process \\([0-9]*\\) .*has taken over.*/\\1/p' alice.log); kill -CONT $(<$RUN/pid/node1.pid)
         echo three >&7; same 'stored dirty' "$(xargs </dev/fd/8)"; exec 7>&- 8>&-; keelfs sync alice.mnt
         grep 'after a crash' alice.log; same closed "$(on bob get /new/file -)"
