@@ -63,6 +63,18 @@ record ResentChanges(InodeReader reader, Handles handles, OpenOperations opens, 
                 : null;
     }
 
+    /** Like {@link #created}, but null if the file has lost its pin, because nobody has seen it. */
+    @Nullable Created unnamed(Call call, int flags) {
+        try {
+            return created(call, flags);
+        } catch (FsException e) {
+            if (e.errno() != Errno.ESTALE) {
+                throw e;
+            }
+            return null;
+        }
+    }
+
     /**
      * The flags of an open(2) without O_TRUNC, if the current request has already truncated the
      * file.

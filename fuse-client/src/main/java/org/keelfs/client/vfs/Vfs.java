@@ -641,7 +641,7 @@ public final class Vfs implements FileSystem {
 
     @Override
     public Created createUnnamed(Call call, InodeId parent, int mode, int flags) {
-        return resent.created(call, flags) instanceof Created earlier
+        return resent.unnamed(call, flags) instanceof Created earlier
                 ? earlier
                 : names.createUnnamed(jobs.admit(call), in(parent), mode, flags);
     }

@@ -226,13 +226,17 @@ final class RestartScenesTest {
             throws InterruptedException {
         var shell = MountShell.on(run, 1);
         shell.append("file", "x");
+        VirtualTime.sleep(5 * S);
         Thread crash;
         try (var _ = run.faults().begin(FaultKind.HUNG_DISK, run.cluster().leader())) {
             crash = Thread.startVirtualThread(() -> run.faults().crash(first(run)));
-            VirtualTime.sleep(20 * S);
+            VirtualTime.sleep(S);
+            Thread.startVirtualThread(() -> MountShell.on(run, 2).read("file"));
+            VirtualTime.sleep(15 * S);
         }
         crash.join();
         shell.append("file", "y");
+        assertEquals("xy", MountShell.on(run, 2).text("file"));
     }
 
     /** The new server knows no lease until the successor has reclaimed it. */
