@@ -105,6 +105,7 @@ signal CONT node1 node2 node3 metadata1; is $(<$B/dirty) dirty
                 signal CONT node1 node2 node3 metadata1; remount3; await is_stored
                 is "$(xargs <$B/f)" 'base more'; cmp expected $B/secret; [ ! -e $D/mnt2/lost+found ]
                 echo newer | tee $B/f >$B/secret; sync $B/*; cp -a copy/. $spool; remount3; await is_stored
+                exits 1 cat $C/{f,secret}; says 'Input/output error'
                 is "$(cat {$B,$C}/{f,secret} | xargs)" 'newer newer newer newer'; cmp expected $D/mnt2/lost+found/*/*-secret
                 """);
     }
