@@ -39,7 +39,8 @@ public record MountConfig(
         @Setting(doc = "Certificate of this client (PEM)") Path cert,
         @Setting(doc = "Private key of this client (PEM)") Path key,
         @Setting(doc = "File with the volume's password in its first line") Path passwordFile,
-        @Setting(doc = "Directory for the identity of this mount and its lock") Path stateDir,
+        @Setting(doc = "Directory for the identity of this mount, its lock and its spool")
+                Path stateDir,
         @Setting(
                         doc =
                                 "Limit of the Java heap; auto: 40 % of the memory of the host or cgroup, from 128M to 1G",
