@@ -6,6 +6,8 @@ import static org.keelfs.it.system.host.VirtualTime.S;
 import java.io.IOException;
 import java.lang.reflect.Constructor;
 import java.lang.reflect.Method;
+import java.nio.ByteBuffer;
+import java.nio.LongBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -13,6 +15,7 @@ import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executors;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.FsException;
 import org.keelfs.client.activity.Activity;
@@ -31,6 +34,7 @@ import org.keelfs.it.system.host.Journal;
 import org.keelfs.it.system.host.VirtualHost;
 import org.keelfs.it.system.host.VirtualProcess;
 import org.keelfs.it.system.host.VirtualTime;
+import org.keelfs.it.system.jdk.JdkHooks;
 import org.keelfs.it.system.kernel.KernelModel;
 import org.keelfs.wire.proto.RestartProto.ReleasedSession;
 
@@ -42,13 +46,42 @@ import org.keelfs.wire.proto.RestartProto.ReleasedSession;
 final class MountProcesses {
     private record Daemon(VirtualProcess process, ClientStack stack) {}
 
+    /** Memory of the host. No process may be killed while it has the lock of this object. */
+    private static final class HostMemory implements SharedMemory {
+        private final PrivateMemory bytes = new PrivateMemory();
+
+        private static <T> T atOnce(Supplier<T> step) {
+            JdkHooks.unscheduledDepth++;
+            try {
+                return step.get();
+            } finally {
+                JdkHooks.unscheduledDepth--;
+            }
+        }
+
+        @Override
+        public LongBuffer words(int wordsMin) {
+            return atOnce(() -> bytes.words(wordsMin));
+        }
+
+        @Override
+        public ByteBuffer slab(int index) {
+            return atOnce(() -> bytes.slab(index));
+        }
+
+        @Override
+        public boolean isFile() {
+            return false;
+        }
+    }
+
     private final VirtualHost host;
     private final Path config;
     private final Journal journal;
     private final SplittableRandom random;
     private final KernelModel kernel;
     private final List<VirtualProcess> all = new ArrayList<>();
-    private final SharedMemory memory = new PrivateMemory();
+    private final SharedMemory memory = new HostMemory();
     private Daemon serving;
     private @Nullable Daemon standby;
     private @Nullable ReleasedSession handover;
