@@ -55,14 +55,19 @@ public final class DaemonProcess {
 
     private static final int MFD_CLOEXEC = 1;
 
-    private static volatile boolean isStarted;
+    /** A class of its own, so that asking does not initialize logging beside another thread. */
+    public static final class State {
+        private static volatile boolean isStarted;
+
+        private State() {}
+
+        /** Whether this process has become a daemon. */
+        public static boolean isStarted() {
+            return isStarted;
+        }
+    }
 
     private DaemonProcess() {}
-
-    /** Whether {@link #start} has made this process a daemon. */
-    public static boolean isStarted() {
-        return isStarted;
-    }
 
     /** An action that fails with a message of one line. */
     @FunctionalInterface
@@ -78,7 +83,7 @@ public final class DaemonProcess {
      * @param store directory of the process; made private if it exists
      */
     public static void start(Path store) {
-        isStarted = true;
+        State.isStarted = true;
         keepFilesPrivate();
         if (Files.isDirectory(store)) {
             try {

@@ -46,7 +46,7 @@ public final class MountWatch {
         Map<String, Integer> waits = Map.of();
         while (!waits.containsValue(QUIET_PERIODS)) {
             Poll.pause(PERIOD);
-            if (DaemonProcess.isStarted()) {
+            if (DaemonProcess.State.isStarted()) {
                 return;
             }
             waits = count(waits);

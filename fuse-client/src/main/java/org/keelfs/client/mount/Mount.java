@@ -107,7 +107,7 @@ public final class Mount {
         var parts = new AdapterParts(adapter.activity(), kernel, jobs, record, isSuccessor);
         this.stack = ClientStack.open(config, ClientKind.DAEMON, dir.toString(), parts);
         this.lostAndFound = new LostAndFound(stack, kernel, config.stateDir());
-        this.spools = new SpoolRestorer(config, stack, lostAndFound);
+        this.spools = new SpoolRestorer(config, dir, stack, lostAndFound);
         this.restarts = new Restarts(stack, spools, adapter, supervisor);
         if (adapter instanceof KernelMount served && supervisor != null) {
             served.serveIn(stack.requests());

@@ -14,11 +14,13 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.base.AtomicFile;
 import org.keelfs.base.FsException;
 import org.keelfs.crypto.VolumeKeys;
@@ -30,6 +32,7 @@ import org.keelfs.wire.proto.RestartProto.SpoolPart;
  */
 record SpoolFile(Path path, VolumeKeys keys) {
     private static final String SUFFIX = ".spool";
+    private static final String UNFINISHED = ".new";
     private static final int PART_BYTES_MAX = 16 << 20;
 
     /** Receives the parts of a file in their order. */
@@ -42,17 +45,24 @@ record SpoolFile(Path path, VolumeKeys keys) {
         void writeTo(PartSink sink) throws IOException;
     }
 
-    /** The complete files of a state directory, the oldest first. */
+    /**
+     * The complete files of a state directory, the oldest first. Deletes those of a killed writer.
+     */
     static List<SpoolFile> all(Path stateDir, VolumeKeys keys) throws IOException {
         if (!Files.isDirectory(directory(stateDir))) {
             return List.of();
         }
+        List<SpoolFile> complete = new ArrayList<>();
         try (Stream<Path> files = Files.list(directory(stateDir))) {
-            return files.filter(file -> file.toString().endsWith(SUFFIX))
-                    .sorted()
-                    .map(file -> new SpoolFile(file, keys))
-                    .toList();
+            for (Path file : files.sorted().toList()) {
+                if (file.toString().endsWith(SUFFIX)) {
+                    complete.add(new SpoolFile(file, keys));
+                } else if (file.toString().endsWith(SUFFIX + UNFINISHED)) {
+                    Files.deleteIfExists(file);
+                }
+            }
         }
+        return complete;
     }
 
     private static Path directory(Path stateDir) {
@@ -67,7 +77,7 @@ record SpoolFile(Path path, VolumeKeys keys) {
                         directory.resolve(
                                 System.currentTimeMillis() + "-" + UUID.randomUUID() + SUFFIX),
                         keys);
-        Path unfinished = file.path.resolveSibling(file.path.getFileName() + ".new");
+        Path unfinished = file.path.resolveSibling(file.path.getFileName() + UNFINISHED);
         try {
             try (var out = new DataOutputStream(new BufferedOutputStream(create(unfinished)))) {
                 var count = new AtomicInteger();
@@ -108,31 +118,38 @@ record SpoolFile(Path path, VolumeKeys keys) {
     }
 
     /**
-     * Reads all parts.
+     * Reads the parts that are intact, and returns whether all are.
      *
-     * @throws IOException if the file is damaged, or belongs to another volume
+     * @throws IOException if none is, as in a file of another volume
      */
-    void read(PartSink sink) throws IOException {
+    boolean read(PartSink sink) throws IOException {
+        int index = 0;
+        int intact = 0;
         try (var in = new DataInputStream(new BufferedInputStream(Files.newInputStream(path)))) {
-            for (int index = 0; ; index++) {
+            for (; ; index++) {
                 var bytes = new byte[Math.clamp(in.readInt(), 0, PART_BYTES_MAX)];
                 in.readFully(bytes);
-                SpoolPart part = SpoolPart.parseFrom(decrypt(bytes, index));
-                if (part.getPartCase() == SpoolPart.PartCase.PART_NOT_SET) {
-                    return;
+                if (decrypt(bytes, index) instanceof SpoolPart part) {
+                    if (part.getPartCase() == SpoolPart.PartCase.PART_NOT_SET) {
+                        return intact == index;
+                    }
+                    intact++;
+                    sink.accept(part);
                 }
-                sink.accept(part);
             }
         } catch (EOFException e) {
-            throw new IOException("it is incomplete", e);
+            if (intact == 0) {
+                throw new IOException("it is damaged or renamed, or belongs to another volume", e);
+            }
+            return false;
         }
     }
 
-    private byte[] decrypt(byte[] bytes, int index) throws IOException {
+    private @Nullable SpoolPart decrypt(byte[] bytes, int index) throws IOException {
         try {
-            return keys.decrypt(bytes, associated(index));
-        } catch (FsException e) {
-            throw new IOException("it is damaged or renamed, or belongs to another volume", e);
+            return SpoolPart.parseFrom(keys.decrypt(bytes, associated(index)));
+        } catch (FsException _) {
+            return null;
         }
     }
 

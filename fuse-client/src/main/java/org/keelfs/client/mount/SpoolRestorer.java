@@ -3,12 +3,15 @@ package org.keelfs.client.mount;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.NavigableMap;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -52,6 +55,7 @@ final class SpoolRestorer {
     private static final int LOST_SECTORS_MAX = 16_384;
 
     private final MountConfig config;
+    private final Path mountPoint;
     private final ClientStack mount;
     private final LostAndFound lostAndFound;
     private final Thread thread = Thread.ofVirtual().name("keelfs-spool").unstarted(this::run);
@@ -65,8 +69,13 @@ final class SpoolRestorer {
 
     private volatile boolean isStopped;
 
-    SpoolRestorer(MountConfig config, ClientStack mount, LostAndFound lostAndFound) {
+    /** The files whose loss is reported. Confined to the thread. */
+    private final Set<InodeId> reported = new HashSet<>();
+
+    SpoolRestorer(
+            MountConfig config, Path mountPoint, ClientStack mount, LostAndFound lostAndFound) {
         this.config = config;
+        this.mountPoint = mountPoint;
         this.mount = mount;
         this.lostAndFound = lostAndFound;
     }
@@ -119,19 +128,27 @@ final class SpoolRestorer {
         while (!isStopped) {
             try {
                 var image = new Image();
-                file.read(image::add);
-                if (image.head.getFormat() != SpoolWriter.FORMAT) {
+                boolean isWhole = file.read(image::add);
+                SpoolHead head = image.head;
+                if (head.getFormat() > SpoolWriter.FORMAT) {
                     throw new IOException("a later release has written it");
                 }
-                long session = image.head.getSession();
-                if (session == 0 || wasInterrupted || !tryContinueSession(file, image)) {
-                    rescue(file, session != 0);
-                    if (wasInterrupted) {
-                        // Otherwise the session would keep its leases for days.
-                        mount.parts().session().closeFormer(session);
-                    }
-                    file.delete();
+                if (!isWhole) {
+                    LOG.error(
+                            "The spool file {} is damaged, and only its intact data is kept",
+                            file.path());
+                    mount.vfs().onLostEarlier(InodeId.ROOT);
                 }
+                boolean isOwn = wasInterrupted || tryClaim(head);
+                if (isOwn && isWhole && !wasInterrupted && tryContinueSession(file, image)) {
+                    return;
+                }
+                rescue(file, head.getSession() != 0 || !isWhole);
+                if (isOwn) {
+                    // Otherwise the session would keep its leases for days.
+                    mount.parts().session().closeFormer(head.getSession());
+                }
+                file.delete();
                 return;
             } catch (IOException e) {
                 LOG.error(
@@ -181,21 +198,23 @@ final class SpoolRestorer {
             var all = new long[words.size() / Long.BYTES];
             ByteBuffer.wrap(words.toByteArray()).asLongBuffer().get(all);
             record.load(all);
-            file.read(this::addPages);
+            boolean _ = file.read(this::addPages);
         }
     }
 
-    private boolean tryContinueSession(SpoolFile file, Image image) throws IOException {
-        SpoolHead head = image.head;
+    private boolean tryClaim(SpoolHead head) {
         var claim =
                 ClaimSessionRequest.newBuilder()
                         .setSession(head.getSession())
                         .setSequence(head.getNextCommand())
                         .setToken(token)
                         .build();
-        if (!mount.parts().session().call(Rpcs.CLAIM_SESSION, _ -> claim).getClaimed()) {
-            return false;
-        }
+        return head.getSession() != 0
+                && mount.parts().session().call(Rpcs.CLAIM_SESSION, _ -> claim).getClaimed();
+    }
+
+    private boolean tryContinueSession(SpoolFile file, Image image) throws IOException {
+        SpoolHead head = image.head;
         file.onClaimed();
         image.load(file);
         var adapter =
@@ -205,7 +224,8 @@ final class SpoolRestorer {
                         new Jobs(ProcessTable.NONE, "", image.record),
                         image.record,
                         true);
-        ClientStack client = ClientStack.open(config, ClientKind.DAEMON, "spool", adapter);
+        ClientStack client =
+                ClientStack.open(config, ClientKind.DAEMON, mountPoint.toString(), adapter);
         Facts facts;
         try {
             facts = client.takeover().takeRecord(null);
@@ -242,6 +262,7 @@ final class SpoolRestorer {
                 continued = null;
                 now.lostAndFound.awaitKept();
                 var _ = now.lostAndFound.stop();
+                client.vfs().conflicts().all().forEach(mount.vfs().conflicts()::add);
                 client.vfs().finalFlush().lost().forEach(mount.vfs()::onLostEarlier);
                 now.file.delete();
                 client.close();
@@ -265,47 +286,49 @@ final class SpoolRestorer {
      */
     private void rescue(SpoolFile file, boolean isNew) throws IOException {
         List<LostFile> last = new ArrayList<>(1);
-        file.read(
-                part -> {
-                    SpooledFile spooled = part.getFile();
-                    var inode = new InodeId(spooled.getInode());
-                    if (!last.isEmpty()
-                            && (!last.getFirst().inode().equals(inode)
-                                    || last.getFirst().sectors().size() >= LOST_SECTORS_MAX)) {
-                        keep(last.removeFirst(), isNew);
-                    }
-                    if (part.hasFile()) {
-                        spooled.getNamesList().forEach(mount.parts().cache()::sawAt);
-                        if (last.isEmpty()) {
-                            last.add(
-                                    new LostFile(
-                                            inode,
-                                            spooled.hasAttributes()
-                                                    ? AttributesCodec.decode(
-                                                            spooled.getAttributes())
-                                                    : null,
-                                            new TreeMap<>(),
-                                            Instant.now()));
-                        }
-                        NavigableMap<Long, byte[]> sectors = last.getFirst().sectors();
-                        spooled.getSectorsMap()
-                                .forEach(
-                                        (offset, bytes) ->
-                                                sectors.put(offset, bytes.toByteArray()));
-                    }
-                });
+        boolean _ =
+                file.read(
+                        part -> {
+                            SpooledFile spooled = part.getFile();
+                            var inode = new InodeId(spooled.getInode());
+                            if (!last.isEmpty()
+                                    && (!last.getFirst().inode().equals(inode)
+                                            || last.getFirst().sectors().size()
+                                                    >= LOST_SECTORS_MAX)) {
+                                keep(last.removeFirst(), isNew);
+                            }
+                            if (part.hasFile()) {
+                                spooled.getNamesList().forEach(mount.parts().cache()::sawAt);
+                                if (last.isEmpty()) {
+                                    last.add(
+                                            new LostFile(
+                                                    inode,
+                                                    spooled.hasAttributes()
+                                                            ? AttributesCodec.decode(
+                                                                    spooled.getAttributes())
+                                                            : null,
+                                                    new TreeMap<>(),
+                                                    Instant.now()));
+                                }
+                                NavigableMap<Long, byte[]> sectors = last.getFirst().sectors();
+                                spooled.getSectorsMap()
+                                        .forEach(
+                                                (offset, bytes) ->
+                                                        sectors.put(offset, bytes.toByteArray()));
+                            }
+                        });
+        last.forEach(lost -> keep(lost, isNew));
     }
 
-    /** The head follows the last file, so that none is left over. */
     private void keep(LostFile lost, boolean isNew) {
         if (lost.known() instanceof Attributes known && known.linkCount() == 0) {
             return;
         }
 
-        LOG.error(
-                "Changes of an earlier mount are not applied to {}",
-                Printable.of(mount.path(lost.inode())));
-        if (isNew) {
+        if (isNew && reported.add(lost.inode())) {
+            LOG.error(
+                    "Changes of an earlier mount are not applied to {}",
+                    Printable.of(mount.path(lost.inode())));
             mount.vfs().onLostEarlier(lost.inode());
         }
         while (!lost.sectors().isEmpty() && !lostAndFound.tryKeep(lost)) {

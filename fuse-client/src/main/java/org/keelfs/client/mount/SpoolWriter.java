@@ -117,13 +117,12 @@ record SpoolWriter(SessionParts parts, Path stateDir) {
         Map<InodeId, List<DirtyPage>> byFile = new LinkedHashMap<>();
         dirty.forEach(
                 page -> byFile.computeIfAbsent(page.inode(), _ -> new ArrayList<>()).add(page));
+        // Each file is named apart from its data, so that a damaged part is no silent loss.
         for (InodeId inode : parts.vfs().finalFlush().unsaved()) {
-            if (!byFile.containsKey(inode)) {
-                sink.accept(
-                        SpoolPart.newBuilder()
-                                .setFile(describe(inode, parts.vfs().lastKnown(inode)))
-                                .build());
-            }
+            sink.accept(
+                    SpoolPart.newBuilder()
+                            .setFile(describe(inode, parts.vfs().lastKnown(inode)))
+                            .build());
         }
         for (var each : byFile.entrySet()) {
             Attributes known = parts.vfs().lastKnown(each.getKey());

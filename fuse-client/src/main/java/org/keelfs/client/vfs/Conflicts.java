@@ -1,6 +1,7 @@
 package org.keelfs.client.vfs;
 
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.SequencedSet;
 import java.util.function.Function;
 import org.keelfs.model.InodeId;
@@ -32,6 +33,10 @@ public final class Conflicts {
             inodes.removeLast();
         }
         lastMs = System.currentTimeMillis();
+    }
+
+    public synchronized List<InodeId> all() {
+        return List.copyOf(inodes);
     }
 
     /** Adds the conflicts to what a successor gets. */

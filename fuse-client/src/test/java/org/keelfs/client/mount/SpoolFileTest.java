@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.google.protobuf.ByteString;
 import java.io.IOException;
@@ -51,7 +52,11 @@ final class SpoolFileTest {
 
     private static void assertRefused(SpoolFile file, byte[] content) throws IOException {
         Files.write(file.path(), content);
-        assertThrows(IOException.class, () -> file.read(_ -> {}));
+        try {
+            assertFalse(file.read(part -> assertTrue(PARTS.contains(part))));
+        } catch (IOException e) {
+            assertTrue(String.valueOf(e.getMessage()).contains("damaged"), e::toString);
+        }
         assertArrayEquals(content, Files.readAllBytes(file.path()));
     }
 
@@ -59,10 +64,17 @@ final class SpoolFileTest {
     void theNextMountReadsThePartsInTheirOrder() throws IOException {
         assertEquals(List.of(file), SpoolFile.all(stateDir, keys));
         List<SpoolPart> parts = new ArrayList<>();
-        file.read(parts::add);
+        assertTrue(file.read(parts::add));
         assertEquals(PARTS, parts);
         file.delete();
         assertEquals(List.of(), SpoolFile.all(stateDir, keys));
+    }
+
+    @Test
+    void theFileOfAKilledWriterIsDeleted() throws IOException {
+        Path left = Files.write(file.path().resolveSibling("1.spool.new"), bytes);
+        assertEquals(List.of(file), SpoolFile.all(stateDir, keys));
+        assertFalse(Files.exists(left));
     }
 
     @Test
@@ -107,6 +119,15 @@ final class SpoolFileTest {
             damaged[at] = (byte) ~damaged[at];
             assertRefused(file, damaged);
         }
+    }
+
+    @Test
+    void theIntactPartsOfADamagedFileAreRead() throws IOException {
+        bytes[20] ^= 1;
+        Files.write(file.path(), bytes);
+        List<SpoolPart> parts = new ArrayList<>();
+        assertFalse(file.read(parts::add));
+        assertEquals(List.of(PARTS.getLast()), parts);
     }
 
     @Test
