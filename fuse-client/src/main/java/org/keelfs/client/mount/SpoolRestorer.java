@@ -8,13 +8,13 @@ import java.security.SecureRandom;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
 import java.util.NavigableMap;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executors;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Poll;
 import org.keelfs.base.Printable;
@@ -44,7 +44,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Stores what earlier mounts have left in the spool (docs/design/restart.md). A second client in
  * this process continues the session of a spool file, so that the mount need not wait for that. If
- * the session cannot be continued, the data goes to lost+found. One thread does the work.
+ * the session cannot be continued, the data goes to lost+found. Each file has a thread of its own.
  */
 final class SpoolRestorer {
     private static final Logger LOG = LoggerFactory.getLogger(SpoolRestorer.class);
@@ -64,13 +64,13 @@ final class SpoolRestorer {
     /** The second client, and the file that it stores. */
     private record Continued(SpoolFile file, ClientStack client, LostAndFound lostAndFound) {}
 
-    /** Changed under this object's monitor. */
-    private volatile @Nullable Continued continued;
+    /** An element is removed under this object's monitor. */
+    private final Set<Continued> continued = ConcurrentHashMap.newKeySet();
 
     private volatile boolean isStopped;
 
-    /** The files whose loss is reported. Confined to the thread. */
-    private final Set<InodeId> reported = new HashSet<>();
+    /** The files whose loss is reported. */
+    private final Set<InodeId> reported = ConcurrentHashMap.newKeySet();
 
     SpoolRestorer(
             MountConfig config, Path mountPoint, ClientStack mount, LostAndFound lostAndFound) {
@@ -92,14 +92,17 @@ final class SpoolRestorer {
 
     /** Whether this process has changes that its record lacks. */
     boolean isContinuingSession() {
-        return continued != null;
+        return !continued.isEmpty();
     }
 
-    /** Writes a session that is not stored yet back to the spool. */
+    /** Writes the sessions that are not stored yet back to the spool. */
     synchronized void stop() {
         isStopped = true;
-        if (continued instanceof Continued now && now.client.takeover().hasSession()) {
-            continued = null;
+        for (Continued now : continued) {
+            if (!now.client.takeover().hasSession()) {
+                continue;
+            }
+            continued.remove(now);
             try {
                 var _ = now.lostAndFound.stop();
                 var _ = new SpoolWriter(now.client.parts(), config.stateDir()).keepSession();
@@ -113,10 +116,14 @@ final class SpoolRestorer {
         }
     }
 
+    /**
+     * Stores the files side by side. Until a session is continued, its files show their old
+     * contents, so it must not wait for another that waits for storage nodes.
+     */
     private void run() {
-        try {
+        try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
             for (SpoolFile file : SpoolFile.all(config.stateDir(), mount.parts().keys())) {
-                restore(file);
+                threads.execute(() -> restore(file));
             }
         } catch (IOException e) {
             LOG.error("The spool cannot be read: {}", e.toString());
@@ -252,14 +259,14 @@ final class SpoolRestorer {
         LOG.info("Storing the changes that an earlier mount has left in {}", now.file.path());
         ClientStack client = now.client;
         now.lostAndFound.start();
-        continued = now;
+        continued.add(now);
         client.takeover().takeOver(0, facts, ReleasedSession.getDefaultInstance(), () -> {});
         while (!isStopped && !isStored(client)) {
             Poll.pause(RETRY);
         }
         synchronized (this) {
             if (!isStopped) {
-                continued = null;
+                continued.remove(now);
                 now.lostAndFound.awaitKept();
                 var _ = now.lostAndFound.stop();
                 client.vfs().conflicts().all().forEach(mount.vfs().conflicts()::add);

@@ -219,7 +219,7 @@ final class FileOperations {
     /**
      * Fails a read of a file that has lost data, because it would silently return older contents.
      */
-    private void requireNoLoss(InodeId inode, long handle) {
+    void requireNoLoss(InodeId inode, long handle) {
         if (states.ifPresent(inode) instanceof FileState state
                 && state.errors.barsReads()
                 && handles.file(handle) instanceof FileHandle open) {

@@ -231,7 +231,8 @@ final class OpenOperations {
                 writes
                         ? noCache || (flags & OpenFlags.APPEND) != 0 || fillsEmptyFile(state, flags)
                         : state.pages.hasDirectWriters();
-        boolean direct = contended || past;
+        // The kernel would not ask for the bytes of a file that a loss has left empty.
+        boolean direct = contended || past || state.errors.barsReads();
         boolean cached = !direct && !noCache;
         if (!state.handles.isOpen()) {
             state.inKernel.onFirstOpen(contended ? () -> false : leases.watch(state.inode));

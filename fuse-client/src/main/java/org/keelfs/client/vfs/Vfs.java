@@ -784,6 +784,7 @@ public final class Vfs implements FileSystem {
             long length) {
         locks.check(sourceHandle);
         locks.check(targetHandle);
+        files.requireNoLoss(in(source), sourceHandle);
         return copies.copyRange(
                 jobs.admit(call),
                 new CopyOperations.Range(

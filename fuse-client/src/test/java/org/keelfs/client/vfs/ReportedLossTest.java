@@ -2,6 +2,7 @@ package org.keelfs.client.vfs;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.google.protobuf.MessageLite;
 import java.nio.ByteBuffer;
@@ -19,6 +20,7 @@ import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.Created;
 import org.keelfs.client.api.OpenFlags;
+import org.keelfs.client.api.Opened;
 import org.keelfs.client.meta.Replies;
 import org.keelfs.client.namespace.OneMountServer;
 import org.keelfs.lease.LeaseVerdict;
@@ -133,6 +135,16 @@ final class ReportedLossTest {
         assertFails(() -> read(reader));
         mount.vfs.release(CALL, file, reader, 0, false);
         assertEquals(0, read(open(OpenFlags.READ_ONLY)));
+    }
+
+    @Test
+    void neitherThePageCacheNorACopyHidesTheLoss() {
+        Opened reader = mount.vfs.open(CALL, file, OpenFlags.READ_ONLY);
+        assertTrue(reader.directIo());
+        assertFails(
+                () ->
+                        mount.vfs.copyFileRange(
+                                CALL, file, reader.handle(), 0, file, writer, 4_096, 10));
     }
 
     @Test

@@ -103,10 +103,26 @@ signal CONT node1 node2 node3 metadata1; is $(<$B/dirty) dirty
                 exits 1 grep " $D/mnt3 " /proc/mounts
                 [ $(cat $spool/* | wc -c) -gt $(wc -c <expected) ]; exits 1 grep -r secret $spool; cp -a $spool copy
                 signal CONT node1 node2 node3 metadata1; remount3; await is_stored
-                is "$(xargs <$B/f)" 'base more'; cmp expected $B/secret; [ ! -e $D/mnt2/lost+found ]
+                is "$(xargs <$B/f)" 'base more'; cmp expected $B/secret; exits 1 compgen -G "$D/mnt2/lost+found/*/*-secret"
                 echo newer | tee $B/f >$B/secret; sync $B/*; cp -a copy/. $spool; remount3; await is_stored
                 exits 1 cat $C/{f,secret}; says 'Input/output error'
                 is "$(cat {$B,$C}/{f,secret} | xargs)" 'newer newer newer newer'; cmp expected $D/mnt2/lost+found/*/*-secret
+                """);
+    }
+
+    @Test
+    void noFileOfASecondOrADamagedSpoolSilentlyReadsAsEmpty() {
+        hosts.run(
+                """
+                spool=$D/data/mount3/spool; is_stored() { [ -z "$(ls $spool)" ]; }
+                shut_down() { mount=$(<$D/pid/mount3.pid); signal TERM mount3; await '[ ! -e /proc/$mount/exe ]'; }
+                echo old | tee $C/a >$C/c; : >$C/b; sync $C/*; head -c 100K /dev/urandom >large
+                signal STOP node1 node2 node3; echo first >$C/a; cp large $C/c; shut_down
+                printf XXXX | dd of=$(ls $spool/*) bs=1 seek=50000 conv=notrunc; remount3
+                echo second >>$C/b; shut_down; remount3
+                is "$(timeout 3 cat $C/b || echo second)" second
+                signal CONT node1 node2 node3; await is_stored; is $(<$B/b) second
+                exits 1 cat $C/c; says 'Input/output error'; is $(cat $D/mnt2/lost+found/*/*-a | tr -d '\\0') first
                 """);
     }
 
