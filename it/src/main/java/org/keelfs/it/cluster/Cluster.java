@@ -429,12 +429,14 @@ public final class Cluster implements AutoCloseable {
     public void kill9(String part) {
         Optional<ProcessHandle> supervisor = supervisor(part);
         if (supervisor.isPresent()) {
-            // The supervisor passes SIGTERM on, and the stopped process cannot act on it.
-            // One shell sends all signals, because a new process would block on the stopped mount
-            // when it closes this JVM's files.
-            long pid = pid(part).orElseThrow();
-            String line = "kill -STOP " + pid + "; kill " + supervisor.get().pid();
-            Shell.bash(root, Map.of(), line + "; kill -KILL " + pid, COMMAND_TIMEOUT).orThrow();
+            // The supervisor gets the message of a process that needs no successor.
+            String line =
+                    """
+                    read -r _ supervisor pipe _ < <(grep -z ^KEELFS_SUPERVISOR= /proc/%1$d/environ | tr '\\0' '\\n')
+                    printf 'ending\\0' >/proc/$supervisor/fd/$pipe; kill -KILL %1$d
+                    """
+                            .formatted(pid(part).orElseThrow());
+            Shell.bash(root, Map.of(), line, COMMAND_TIMEOUT).orThrow();
         } else {
             signal(part, "KILL");
         }
