@@ -57,7 +57,7 @@ public final class MountWatch {
                 String names =
                         points.stream().map(Path::toString).collect(Collectors.joining(" or "));
                 System.err.println(
-                        "keelfs: still waiting for the mount at %s, which may be busy or waiting for servers; a hung process is normally replaced after 120 s"
+                        "keelfs: still waiting for the mount at %s, whose log may say why; a hung process is normally replaced after 120 s"
                                 .formatted(Printable.of(names)));
             }
         } catch (IOException | InvalidPathException _) {

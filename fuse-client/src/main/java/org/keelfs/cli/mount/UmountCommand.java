@@ -199,11 +199,8 @@ public final class UmountCommand implements Callable<Integer> {
         } catch (ExecutionException | TimeoutException _) {
             throw new CliException(
                     ExitCode.UNSAVED,
-                    "process "
-                            + process.pid()
-                            + " still saves what was written to "
-                            + directory
-                            + "; its log names the files that are not saved");
+                    "%s is unmounted, but its changes may not be saved yet: process %d continues with that in the background, and its log has the outcome"
+                            .formatted(directory, process.pid()));
         }
     }
 

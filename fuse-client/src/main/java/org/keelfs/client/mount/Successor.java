@@ -261,7 +261,9 @@ public final class Successor {
                     LOG.warn("Waiting for the metadata server: {}", e.getMessage());
                 } else if (System.nanoTime() - beganNs < REPAIR_MAX.toNanos()
                         && !record.pages().dirty().isEmpty()) {
-                    LOG.error("Unsaved data waits until this is corrected: {}", e.getMessage());
+                    LOG.error(
+                            "Unsaved data is lost 10 minutes after the crash, unless this is corrected: {}",
+                            e.getMessage());
                 } else {
                     throw e;
                 }

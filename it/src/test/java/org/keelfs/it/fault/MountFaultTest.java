@@ -92,6 +92,8 @@ final class MountFaultTest {
                             for my $file (*F, *F, *G, *G) {
                                 print $file->sync ? "synced\\n" : "errno ".($!+0)."\\n" }' $A $LOCAL
                         cat <&4; cat $A/f
+                        # No fsync has reported the loss of big, so the job's next change does.
+                        echo again > $A/g || echo refused
                         echo again > $A/g; sync $A/g; cat $B/g
                         """);
         Cluster.await(
@@ -114,7 +116,7 @@ final class MountFaultTest {
                 waitedMs > TERM_MS / 2, "the stopped writer was waited out, " + waitedMs + " ms");
         shell("touch $LOCAL/go").orThrow();
         assertEquals(
-                "errno 5\nsynced\nerrno 5\nsynced\nkept\nnew\nagain\n",
+                "errno 5\nsynced\nerrno 5\nsynced\nkept\nnew\nrefused\nagain\n",
                 program.join(SHELL).orThrow());
         assertEquals("new\nnew\n", shell("cat $A/f $B/f").orThrow());
         assertTrue(cluster.log("metadata1").contains("is suspended"), "a suspension in the log");
