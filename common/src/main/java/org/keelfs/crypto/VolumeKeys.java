@@ -4,7 +4,6 @@ import java.nio.ByteBuffer;
 import java.security.MessageDigest;
 import java.util.Arrays;
 import javax.crypto.AEADBadTagException;
-import javax.crypto.SecretKey;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -22,6 +21,7 @@ public final class VolumeKeys {
     public static final int OVERHEAD_BYTES = TEXT_AT + AesGcm.TAG_BYTES;
 
     private static final byte[] VALUES = Labels.of("keelfs value");
+    private static final byte[] SPOOLS = Labels.of("keelfs spool");
 
     /** Fetches the newest keys from the server. Null for a volume with a password. */
     private final @Nullable Runnable fetch;
@@ -114,16 +114,51 @@ public final class VolumeKeys {
     /** Encrypts a short text under the newest generation, by AES-256-GCM with a random nonce. */
     public byte[] encrypt(byte[] text, byte[] associated) {
         MasterKey key = masterForWrites();
+        return encrypt(key.generation(), derive(key, key.generation(), VALUES), text, associated);
+    }
+
+    /**
+     * Returns the newest known generation and its key for a mount's spool. That key opens nothing
+     * else, so it may outlive the process.
+     */
+    public byte[] spoolKey() {
+        MasterKey key = master;
+        byte[] derived = derive(key, key.generation(), SPOOLS);
+        return ByteBuffer.allocate(GENERATION_BYTES + derived.length)
+                .putShort((short) key.generation())
+                .put(derived)
+                .array();
+    }
+
+    /** Encrypts as {@link #encrypt} does, but under a {@link #spoolKey}. */
+    public static byte[] encryptSpool(byte[] spoolKey, byte[] text, byte[] associated) {
+        return encrypt(
+                ByteBuffer.wrap(spoolKey).getShort(),
+                Arrays.copyOfRange(spoolKey, GENERATION_BYTES, spoolKey.length),
+                text,
+                associated);
+    }
+
+    private static byte[] encrypt(int generation, byte[] key, byte[] text, byte[] associated) {
         byte[] nonce = AesGcm.random(AesGcm.NONCE_BYTES);
         return ByteBuffer.allocate(text.length + OVERHEAD_BYTES)
-                .putShort((short) key.generation())
+                .putShort((short) generation)
                 .put(nonce)
-                .put(AesGcm.encrypt(valueKey(key, key.generation()), nonce, associated, text))
+                .put(AesGcm.encrypt(AesGcm.key(key), nonce, associated, text))
                 .array();
     }
 
     /** Reverses {@link #encrypt}. May wait for a later generation. EIO for forged bytes. */
     public byte[] decrypt(byte[] encrypted, byte[] associated) {
+        return decrypt(VALUES, encrypted, associated);
+    }
+
+    /** Reverses {@link #encryptSpool}, and fails as {@link #decrypt} does. */
+    public byte[] decryptSpool(byte[] encrypted, byte[] associated) {
+        return decrypt(SPOOLS, encrypted, associated);
+    }
+
+    private byte[] decrypt(byte[] purpose, byte[] encrypted, byte[] associated) {
         if (encrypted.length < OVERHEAD_BYTES) {
             throw new FsException(Errno.EIO, "a stored value is not encrypted");
         }
@@ -134,7 +169,7 @@ public final class VolumeKeys {
         }
         try {
             return AesGcm.decrypt(
-                    valueKey(master, generation),
+                    AesGcm.key(derive(master, generation, purpose)),
                     Arrays.copyOfRange(encrypted, GENERATION_BYTES, TEXT_AT),
                     associated,
                     Arrays.copyOfRange(encrypted, TEXT_AT, encrypted.length));
@@ -143,7 +178,7 @@ public final class VolumeKeys {
         }
     }
 
-    private static SecretKey valueKey(MasterKey key, int generation) {
-        return AesGcm.key(Hkdf.derive(key.salt(generation), key.bytes(), VALUES));
+    private static byte[] derive(MasterKey key, int generation, byte[] purpose) {
+        return Hkdf.derive(key.salt(generation), key.bytes(), purpose);
     }
 }

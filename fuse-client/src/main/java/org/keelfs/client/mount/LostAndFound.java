@@ -88,7 +88,7 @@ final class LostAndFound {
     private final FileSystem files;
     private final LostFiles lost;
     private final KernelCache kernel;
-    private final SpoolWriter spool;
+    private final Path stateDir;
 
     private final AtomicBoolean isStopped = new AtomicBoolean();
 
@@ -108,7 +108,7 @@ final class LostAndFound {
     private record Place(InodeId inode, String path) {}
 
     LostAndFound(ClientStack stack, KernelCache kernel, Path stateDir) {
-        this.spool = new SpoolWriter(stack.parts(), stateDir);
+        this.stateDir = stateDir;
         this.stack = stack;
         this.files = stack.fileSystem();
         this.lost = stack.vfs().lostFiles();
@@ -147,7 +147,7 @@ final class LostAndFound {
             LOG.error(
                     "The unsynced bytes of {} wait in {} for the next mount, because lost+found does not take them: {}",
                     path,
-                    spool.keep(file),
+                    SpoolWriter.keep(stack.parts(), file, stateDir),
                     why);
             return true;
         } catch (IOException | FsException e) {

@@ -389,24 +389,15 @@ public final class Mount {
                         .distinct()
                         .toList();
         try {
-            Path file = new SpoolWriter(stack.parts(), config.stateDir()).keepSession();
-            unsaved.forEach(name -> LOG.error("Unsaved data is kept for the next mount: {}", name));
-            LOG.error("The next mount with the same state-dir stores the spool file {}", file);
-            new UnsavedFiles(unsaved, true).write(config.stateDir());
+            Path file = SpoolWriter.keepSession(stack.parts(), config.stateDir());
+            UnsavedFiles.reportKept(unsaved, file, config.stateDir());
             onEnding();
         } catch (IOException | FsException e) {
             LOG.error("The spool cannot be written: {}", e.toString());
-            int _ = report(unsaved, config.stateDir());
+            UnsavedFiles.reportLost(unsaved, config.stateDir());
             onEnding();
             stack.abandon(); // Otherwise the session would stay suspended for days.
         }
-        return UNSAVED;
-    }
-
-    /** Logs and stores the names of files with lost changes, and returns the exit code for that. */
-    static int report(List<String> unsaved, Path stateDir) {
-        unsaved.forEach(file -> LOG.error("Unsaved data is lost: {}", file));
-        new UnsavedFiles(unsaved, false).write(stateDir);
         return UNSAVED;
     }
 

@@ -155,6 +155,13 @@ final class MountIdentity implements AutoCloseable {
         }
     }
 
+    /** Does the same for the identity of a previous process. */
+    static void leaveSession(Path stateDir, Fact.Identity fact) throws IOException {
+        var identity = new MountIdentity(stateDir);
+        identity.inherit(fact);
+        identity.leaveSession();
+    }
+
     synchronized byte[] id() {
         return id.clone();
     }

@@ -1,5 +1,6 @@
 package org.keelfs.client.mount;
 
+import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Comparator;
@@ -67,12 +68,8 @@ public final class SessionTakeover {
                 .orElse(NONE);
     }
 
-    /**
-     * The inodes whose changes are lost if no process continues from this record, which is taken
-     * for that.
-     */
-    static List<InodeId> unsaved(MountRecord record) throws IOException {
-        Facts facts = record.take();
+    /** The inodes of which a record and its facts have changes that the servers may lack. */
+    static List<InodeId> unsaved(MountRecord record, Facts facts) {
         return Stream.of(
                         record.pages().dirty().stream().map(SharedPages.DirtyPage::inode),
                         facts.of(Fact.PendingFile.class).map(Fact.PendingFile::inode),
@@ -88,8 +85,13 @@ public final class SessionTakeover {
     public void asFirst(long pid) {
         if (record.isKept()) {
             become(new ServingProcess(pid, 0, 0, 0, 0));
-            parts.identity().keepIn(record);
+            keepMount();
         }
+    }
+
+    private void keepMount() {
+        parts.identity().keepIn(record);
+        record.add(new Fact.SpoolKey(ByteString.copyFrom(parts.keys().spoolKey())));
     }
 
     private void become(ServingProcess next) {
@@ -171,7 +173,7 @@ public final class SessionTakeover {
                         : new ServingProcess(
                                 pid, old.restarts() + 1, old.crashes(), nowMs, old.crashedMs()));
         parts.identity().inherit(facts.of(Fact.Identity.class).findFirst().orElseThrow());
-        parts.identity().keepIn(record);
+        keepMount();
         facts.of(Fact.Exported.class).forEach(record::add);
         long _ =
                 parts.io()

@@ -28,7 +28,8 @@ import org.keelfs.wire.proto.RestartProto.SpoolPart;
 
 /**
  * A file in the directory "spool" of a mount's state directory (docs/design/restart.md). It is a
- * sequence of parts, each encrypted with the volume's key and bound to its file and its position.
+ * sequence of parts, each encrypted with a key of the volume and bound to its file and its
+ * position.
  */
 record SpoolFile(Path path, VolumeKeys keys) {
     private static final String SUFFIX = ".spool";
@@ -69,24 +70,26 @@ record SpoolFile(Path path, VolumeKeys keys) {
         return stateDir.resolve("spool");
     }
 
-    /** Writes a file, which is durable on return, and never exists in part. */
-    static SpoolFile write(Path stateDir, VolumeKeys keys, PartSource parts) throws IOException {
+    /**
+     * Writes a file, which is durable on return, and never exists in part.
+     *
+     * @param key a {@link VolumeKeys#spoolKey}
+     */
+    static Path write(Path stateDir, byte[] key, PartSource parts) throws IOException {
         Path directory = Files.createDirectories(directory(stateDir));
-        var file =
-                new SpoolFile(
-                        directory.resolve(
-                                System.currentTimeMillis() + "-" + UUID.randomUUID() + SUFFIX),
-                        keys);
-        Path unfinished = file.path.resolveSibling(file.path.getFileName() + UNFINISHED);
+        Path path =
+                directory.resolve(System.currentTimeMillis() + "-" + UUID.randomUUID() + SUFFIX);
+        Path unfinished = path.resolveSibling(path.getFileName() + UNFINISHED);
         try {
             try (var out = new DataOutputStream(new BufferedOutputStream(create(unfinished)))) {
                 var count = new AtomicInteger();
                 PartSink sink =
                         part -> {
                             byte[] bytes =
-                                    keys.encrypt(
+                                    VolumeKeys.encryptSpool(
+                                            key,
                                             part.toByteArray(),
-                                            file.associated(count.getAndIncrement()));
+                                            associated(path, count.getAndIncrement()));
                             out.writeInt(bytes.length);
                             out.write(bytes);
                         };
@@ -94,13 +97,13 @@ record SpoolFile(Path path, VolumeKeys keys) {
                 sink.accept(SpoolPart.getDefaultInstance());
             }
             AtomicFile.fsync(unfinished);
-            Files.move(unfinished, file.path, StandardCopyOption.ATOMIC_MOVE);
+            Files.move(unfinished, path, StandardCopyOption.ATOMIC_MOVE);
         } finally {
             Files.deleteIfExists(unfinished);
         }
         AtomicFile.fsync(directory);
         AtomicFile.fsync(stateDir);
-        return file;
+        return path;
     }
 
     private static OutputStream create(Path file) throws IOException {
@@ -112,7 +115,7 @@ record SpoolFile(Path path, VolumeKeys keys) {
                                 PosixFilePermissions.fromString("rw-------"))));
     }
 
-    private byte[] associated(int index) {
+    private static byte[] associated(Path path, int index) {
         return ("keelfs spool " + path.getFileName() + " " + index)
                 .getBytes(StandardCharsets.UTF_8);
     }
@@ -147,7 +150,7 @@ record SpoolFile(Path path, VolumeKeys keys) {
 
     private @Nullable SpoolPart decrypt(byte[] bytes, int index) throws IOException {
         try {
-            return SpoolPart.parseFrom(keys.decrypt(bytes, associated(index)));
+            return SpoolPart.parseFrom(keys.decryptSpool(bytes, associated(path, index)));
         } catch (FsException _) {
             return null;
         }

@@ -105,7 +105,7 @@ final class SpoolRestorer {
             continued.remove(now);
             try {
                 var _ = now.lostAndFound.stop();
-                var _ = new SpoolWriter(now.client.parts(), config.stateDir()).keepSession();
+                var _ = SpoolWriter.keepSession(now.client.parts(), config.stateDir());
                 now.file.delete();
             } catch (IOException | FsException e) {
                 LOG.error(

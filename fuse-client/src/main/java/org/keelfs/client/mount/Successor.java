@@ -44,14 +44,14 @@ public final class Successor {
     private static final Duration CONNECTION_POLL = Duration.ofMillis(200);
     private static final Duration RETRY = Duration.ofSeconds(1);
 
-    /** The supervisor starts four successors, so this makes 10 minutes. */
-    private static final Duration REPAIR_MAX = Duration.ofSeconds(150);
-
     /** A signal lets a takeover finish for this long, so that the mount can end cleanly. */
     private static final Duration TAKEOVER_MAX = Duration.ofSeconds(15);
 
     /** The exit code with which a shell reports SIGINT. */
     private static final int INTERRUPTED = 130;
+
+    /** The exit code of a mount that cannot be taken over, but has saved everything. */
+    private static final int FAILED = 1;
 
     /** A state that has crashed this many successors is given up. */
     private static final int TAKEOVERS_MAX = 3;
@@ -63,6 +63,12 @@ public final class Successor {
     private final MountRecord record;
     private final CompletableFuture<Mount> serving = new CompletableFuture<>();
     private volatile @Nullable Mount opened;
+
+    /**
+     * Whether the takeover has begun to use the record. Guarded by this object's monitor, which
+     * {@link #keepUnsavedAndExit} holds until the process exits.
+     */
+    private boolean isContinuing;
 
     /** Why the process of another supervisor does not give the mount to this adopter. */
     private final CompletableFuture<String> refusal = new CompletableFuture<>();
@@ -151,7 +157,10 @@ public final class Successor {
         adapter.takeBackRequests();
         Thread.ofPlatform().daemon().name("keelfs-takeover").start(this::exitIfUnneeded);
         try {
-            Mount mount = opened instanceof Mount ready ? ready : openPatiently();
+            Mount mount = opened instanceof Mount ready ? ready : openPatiently(isHopeless);
+            synchronized (this) {
+                isContinuing = true;
+            }
             continueSession(mount, takeRecord(mount, released, isHopeless), released, diedNs);
             serving.complete(mount);
             return mount;
@@ -246,28 +255,30 @@ public final class Successor {
     }
 
     /**
-     * Applications wait for unreachable servers, as they would without the crash. With dirty data
-     * they also wait a while for the repair of another cause, such as a missing password file.
+     * Applications wait for unreachable servers, as they would without the crash.
+     *
+     * @param isLast whether the mount ends if it cannot be opened for another cause
      */
-    private Mount openPatiently() {
-        long beganNs = System.nanoTime();
+    private Mount openPatiently(boolean isLast) {
         while (true) {
             try {
                 Mount mount = open();
                 opened = mount;
                 return mount;
-            } catch (FsException e) {
-                if (ServerReplies.isOutage(e)) {
+            } catch (RuntimeException e) {
+                if (e instanceof FsException failure && ServerReplies.isOutage(failure)) {
                     LOG.warn("Waiting for the metadata server: {}", e.getMessage());
-                } else if (System.nanoTime() - beganNs < REPAIR_MAX.toNanos()
-                        && !record.pages().dirty().isEmpty()) {
-                    LOG.error(
-                            "Unsaved data is lost 10 minutes after the crash, unless this is corrected: {}",
-                            e.getMessage());
-                } else {
-                    throw e;
+                    Poll.pause(RETRY);
+                    continue;
                 }
-                Poll.pause(RETRY);
+                if (isLast) {
+                    LOG.error(
+                            "The mount at {} cannot be taken over: {}",
+                            head.getMountPoint(),
+                            e.getMessage());
+                    keepUnsavedAndExit(FAILED, supervisor::onFailed);
+                }
+                throw e;
             }
         }
     }
@@ -278,17 +289,19 @@ public final class Successor {
     private Facts takeRecord(Mount mount, @Nullable ReleasedSession released, boolean isHopeless)
             throws IOException {
         supervisor.shareMemory();
+        var facts = new Facts(List.of());
         try {
+            facts = mount.stack().takeover().takeRecord(released);
             FsException.require(
                     !isHopeless, Errno.EIO, TAKEOVERS_MAX + " new processes in a row have crashed");
-            return mount.stack().takeover().takeRecord(released);
+            return facts;
         } catch (FsException e) {
             LOG.error(
                     "The mount at {} cannot be taken over: {}",
                     head.getMountPoint(),
                     e.getMessage());
             List<InodeId> kept =
-                    new SpoolWriter(mount.stack().parts(), config.stateDir()).keepPages();
+                    SpoolWriter.keepPages(mount.stack().parts(), facts, config.stateDir());
             kept.forEach(
                     file ->
                             LOG.error(
@@ -353,29 +366,68 @@ public final class Successor {
                 .join();
     }
 
-    /**
-     * Ends the mount before its takeover is complete, and keeps or reports what the servers lack.
-     */
+    /** Unmounts before the takeover is complete. */
     private void giveUp() {
-        int code = Mount.UNSAVED;
-        try {
-            if (opened instanceof Mount mount && mount.stack().takeover().hasSession()) {
-                ClientStack stack = mount.stack();
-                boolean isSaved =
-                        stack.unsaved().isEmpty() && stack.vfs().lostFiles().held().isEmpty();
-                code = isSaved ? Mount.CLEAN : mount.keepUnsaved();
-            } else {
-                // Without a session, this process has no key for the spool.
-                List<String> unsaved =
-                        SessionTakeover.unsaved(record).stream().map(InodeId::toString).toList();
-                code = unsaved.isEmpty() ? Mount.CLEAN : Mount.report(unsaved, config.stateDir());
-            }
-            adapter.detachInherited();
-        } catch (IOException | MountException | FsException e) {
-            LOG.error("The mount cannot end cleanly: {}", e.getMessage());
+        keepUnsavedAndExit(
+                Mount.CLEAN,
+                () -> {
+                    try {
+                        adapter.detachInherited();
+                    } catch (MountException e) {
+                        LOG.error("The mount cannot end cleanly: {}", e.getMessage());
+                    }
+                    supervisor.onEnding();
+                });
+    }
+
+    /**
+     * Writes what the servers lack to the spool, and ends this process.
+     *
+     * @param savedCode the exit code if they lack nothing
+     * @param end ends the mount
+     */
+    private synchronized void keepUnsavedAndExit(int savedCode, Runnable end) {
+        // This step of a takeover does not wait for the servers.
+        while (isContinuing && !hasSession() && !serving.isDone()) {
+            Poll.pause(PREDECESSOR_POLL);
         }
-        supervisor.onEnding();
-        Runtime.getRuntime().halt(code);
+        boolean isSaved;
+        if (opened instanceof Mount mount && hasSession()) {
+            ClientStack stack = mount.stack();
+            isSaved = stack.unsaved().isEmpty() && stack.vfs().lostFiles().held().isEmpty();
+            if (!isSaved) {
+                int _ = mount.keepUnsaved();
+            }
+        } else {
+            isSaved = keepInherited();
+        }
+        end.run();
+        Runtime.getRuntime().halt(isSaved ? savedCode : Mount.UNSAVED);
+    }
+
+    private boolean hasSession() {
+        return opened instanceof Mount mount && mount.stack().takeover().hasSession();
+    }
+
+    /** Spools the state of the previous process. Returns true if it had no unsaved changes. */
+    private boolean keepInherited() {
+        List<String> unsaved = List.of();
+        try {
+            Facts facts = record.take();
+            unsaved =
+                    SessionTakeover.unsaved(record, facts).stream().map(InodeId::toString).toList();
+            if (!unsaved.isEmpty()) {
+                UnsavedFiles.reportKept(
+                        unsaved,
+                        SpoolWriter.keepInherited(record, facts, config.stateDir()),
+                        config.stateDir());
+            }
+            return unsaved.isEmpty();
+        } catch (IOException | FsException e) {
+            LOG.error("The spool cannot be written: {}", e.toString());
+            UnsavedFiles.reportLost(unsaved, config.stateDir());
+            return false;
+        }
     }
 
     private boolean isAdopted() {

@@ -38,6 +38,19 @@ public record UnsavedFiles(List<String> names, boolean isSpooled) {
         boolean _ = stateDir.resolve(FILE).toFile().delete();
     }
 
+    /** Logs and lists the files whose changes are in this spool file. */
+    static void reportKept(List<String> names, Path spoolFile, Path stateDir) {
+        names.forEach(name -> LOG.error("Unsaved data is kept for the next mount: {}", name));
+        LOG.error("The next mount with the same state-dir stores the spool file {}", spoolFile);
+        new UnsavedFiles(names, true).write(stateDir);
+    }
+
+    /** Logs and lists the files whose changes are lost. */
+    static void reportLost(List<String> names, Path stateDir) {
+        names.forEach(name -> LOG.error("Unsaved data is lost: {}", name));
+        new UnsavedFiles(names, false).write(stateDir);
+    }
+
     void write(Path stateDir) {
         Stream<String> head = isSpooled ? Stream.of(SPOOLED) : Stream.empty();
         try {

@@ -1,5 +1,6 @@
 package org.keelfs.client.restart;
 
+import com.google.protobuf.ByteString;
 import org.keelfs.base.Errno;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.lock.LockOwner;
@@ -45,6 +46,14 @@ public sealed interface Fact {
 
     /** The 16 bytes by which the metadata server recognizes the sessions of this mount. */
     record Identity(long high, long low) implements Fact {}
+
+    /** Lets a successor that cannot unlock the volume write a spool file. */
+    record SpoolKey(ByteString key) implements Fact {
+        @Override
+        public String toString() {
+            return "SpoolKey";
+        }
+    }
 
     /** An NFS server exports the mount. */
     record Exported() implements Fact {}

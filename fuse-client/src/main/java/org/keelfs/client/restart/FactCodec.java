@@ -1,5 +1,6 @@
 package org.keelfs.client.restart;
 
+import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
@@ -104,6 +105,7 @@ final class FactCodec {
                             stamp.session());
             case Fact.InDoubt f -> words(42, f.request());
             case Fact.LastKnown f -> with(f.file().toByteArray(), 43);
+            case Fact.SpoolKey f -> with(f.key().toByteArray(), 44);
         };
     }
 
@@ -271,6 +273,7 @@ final class FactCodec {
             case 41 -> new Fact.Stamped(w[1], w[2], w[3], new Timestamp(w[4], w[5], w[6]));
             case 42 -> new Fact.InDoubt(w[1]);
             case 43 -> new Fact.LastKnown(SpooledFile.parseFrom(bytes(w, 1)));
+            case 44 -> new Fact.SpoolKey(ByteString.copyFrom(bytes(w, 1)));
             default -> throw new FsException(Errno.EINVAL, "an entry of the unknown kind " + w[0]);
         };
     }

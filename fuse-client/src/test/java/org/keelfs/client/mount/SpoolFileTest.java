@@ -20,6 +20,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.base.FileTrees;
+import org.keelfs.base.FsException;
 import org.keelfs.crypto.MasterKey;
 import org.keelfs.crypto.VolumeKeys;
 import org.keelfs.wire.proto.RestartProto.SpoolPart;
@@ -38,16 +39,17 @@ final class SpoolFileTest {
 
     @BeforeEach
     void write() throws IOException {
-        file =
+        Path path =
                 SpoolFile.write(
                         stateDir,
-                        keys,
+                        keys.spoolKey(),
                         sink -> {
                             for (SpoolPart part : PARTS) {
                                 sink.accept(part);
                             }
                         });
-        bytes = Files.readAllBytes(file.path());
+        file = new SpoolFile(path, keys);
+        bytes = Files.readAllBytes(path);
     }
 
     private static void assertRefused(SpoolFile file, byte[] content) throws IOException {
@@ -83,6 +85,13 @@ final class SpoolFileTest {
     }
 
     @Test
+    void itsKeyIsNotThatOfStoredValues() {
+        byte[] spooled = VolumeKeys.encryptSpool(keys.spoolKey(), bytes, new byte[0]);
+        assertArrayEquals(bytes, keys.decryptSpool(spooled, new byte[0]));
+        assertThrows(FsException.class, () -> keys.decrypt(spooled, new byte[0]));
+    }
+
+    @Test
     void onlyItsOwnerCanOpenIt() throws IOException {
         assertEquals(
                 "rw-------",
@@ -97,7 +106,7 @@ final class SpoolFileTest {
                 () ->
                         SpoolFile.write(
                                 stateDir,
-                                keys,
+                                keys.spoolKey(),
                                 sink -> {
                                     sink.accept(PARTS.getFirst());
                                     throw new IOException("no space");

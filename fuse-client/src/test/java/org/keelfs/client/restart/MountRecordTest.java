@@ -69,6 +69,7 @@ final class MountRecordTest {
         {41, 21, 22, 23, 24, 25, 26},
         {42, 21},
         {43, 0},
+        {44, 0},
     };
 
     private final PrivateMemory memory = new PrivateMemory();

@@ -258,6 +258,21 @@ final class MountTakeoverTest {
     }
 
     @Test
+    void aSuccessorThatCannotUnlockTheVolumeLeavesASpool() {
+        run(
+                """
+                own() { cp $D/secret/volume.pass pass; chmod 600 pass; mount_here main --dir $D -o dirty-age=600s,password-file=$PWD/pass,state-dir=$PWD/state; }
+                echo base | tee $A/outage >$A/password; sync $A/{outage,password}
+                own; unsent ">>m/$N/outage" more; signal STOP metadata1; old=$(children); kill -9 $old
+                await "has_replaced $old"; await "grep -qs keelfs-takeover /proc/$(children)/task/*/comm"
+                kill $mounter; exits 3 wait $mounter; signal CONT metadata1; grep -q 'is kept for the next mount' log
+                own; await '[ "$(xargs <$B/outage)" = "base more" ]'
+                unsent ">>m/$N/password" more; rm pass; kill -9 $(children); exits 3 wait $mounter; exits 1 stat -f m; says 'not connected'
+                own; await '[ "$(xargs <$B/password)" = "base more" ]'; $KEELFS umount m; wait $mounter
+                """);
+    }
+
+    @Test
     void aConflictDuringACrashIsReported() {
         run(
                 """
@@ -287,7 +302,7 @@ final class MountTakeoverTest {
                     await "has_replaced $old"; old=$(children); await "grep -qs keelfs-takeover /proc/$old/task/*/comm"; kill -9 $old
                 done
                 signal CONT metadata1; exits 3 wait $mounter; exits 1 stat -f m; says 'not connected'
-                mount_here main --dir $D; await 'grep -qs kept $D/mnt2/lost+found/*/*'; is "$(<$B/hopeless)" ''
+                mount_here main --dir $D; await 'grep -qs kept $D/mnt2/lost+found/*/*hopeless*'; is "$(<$B/hopeless)" ''
                 $KEELFS umount m; wait $mounter; rm -r $D/mnt2/lost+found
                 """);
     }
