@@ -183,6 +183,9 @@ public final class Successor {
             FsException.require(adapter.isConnected(), Errno.ENOTCONN, "the mount has ended");
         }
         long predecessor = SessionTakeover.latest(record.peek()).pid();
+        if (adopts && !supervisor.isAlive()) {
+            exitUnlessAdopted();
+        }
         if (adopts && phase.compareAndSet(Phase.PREPARING, Phase.ASKING)) {
             supervisor.onRestartable();
             Thread.ofPlatform().daemon().name("keelfs-adopt").start(() -> askForMount(predecessor));
@@ -193,7 +196,7 @@ public final class Successor {
             if (adopts && !supervisor.isAlive()) {
                 exitUnlessAdopted();
             }
-            if (refusal.isDone()) {
+            if (refusal.isDone() && supervisor.tryWithdraw()) {
                 throw withdraw(refusal.join());
             }
             Poll.pause(PREDECESSOR_POLL);
@@ -438,10 +441,13 @@ public final class Successor {
         }
     }
 
-    /** The running process checks that this one is alive just before it hands over. */
     private void exitUnlessAdopted() {
-        if (!isAdopted()) {
-            Runtime.getRuntime().halt(INTERRUPTED);
+        try {
+            if (supervisor.tryWithdraw()) {
+                Runtime.getRuntime().halt(INTERRUPTED);
+            }
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
         }
     }
 

@@ -6,6 +6,8 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
+import java.nio.channels.Channels;
+import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -15,6 +17,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -330,12 +333,35 @@ public final class Supervisor {
     // ---- files ----
 
     /** Reads what the processes of the mount have passed to {@link #addToHead}. */
-    public MountHead readHead() throws IOException {
+    public synchronized MountHead readHead() throws IOException {
         return MountHead.parseFrom(Files.readAllBytes(head));
     }
 
     void addToHead(MountHead value) throws IOException {
-        Files.write(head, value.toByteArray(), StandardOpenOption.APPEND);
+        boolean _ = addToHeadIf(_ -> true, value);
+    }
+
+    /**
+     * Tests and changes the head in one step, and returns the result of the test. Holds this
+     * object's monitor, because closing any descriptor of a file releases its lock.
+     */
+    private synchronized boolean addToHeadIf(Predicate<MountHead> test, MountHead value)
+            throws IOException {
+        try (var file = FileChannel.open(head, StandardOpenOption.READ, StandardOpenOption.WRITE);
+                var _ = file.lock()) {
+            if (!test.test(MountHead.parseFrom(Channels.newInputStream(file)))) {
+                return false;
+            }
+            Channels.newOutputStream(file).write(value.toByteArray());
+            return true;
+        }
+    }
+
+    /** Keeps this adopter from getting the mount. Returns false if it already has it. */
+    boolean tryWithdraw() throws IOException {
+        return addToHeadIf(
+                now -> !isParent(now.getSupervisor()),
+                MountHead.newBuilder().addWithdrawn(ProcessHandle.current().pid()).build());
     }
 
     /** The record that all processes of this mount share. */
@@ -383,8 +409,13 @@ public final class Supervisor {
         if (nextSupervisor != pid) {
             try {
                 // This one write decides which supervisor's child continues the session.
-                addToHead(MountHead.newBuilder().setSupervisor(nextSupervisor).build());
-            } catch (IOException e) {
+                FsException.require(
+                        addToHeadIf(
+                                now -> !now.getWithdrawnList().contains(next.pid()),
+                                MountHead.newBuilder().setSupervisor(nextSupervisor).build()),
+                        Errno.EIO,
+                        "the new process has been stopped");
+            } catch (IOException | FsException e) {
                 discardHandover();
                 throw e;
             }

@@ -287,7 +287,9 @@ final class MountTakeoverTest {
                 END
                 await '[ -e ready ]'; kill -STOP $(children); echo other 1<>$B/mapped; kill -9 $(children) # The lease is broken.
                 await "grep -q 'mapped pages are dropped' log"; exits 1 cat m/$N/mapped; says 'Input/output error'
-                touch go; wait $mapper; is "$(head -qn 1 {m/$N,$B}/mapped | xargs)" 'other other'
+                touch go; wait $mapper
+                cat m/$N/mapped >said 2>&1 || says 'Input/output error' # The kernel may have failed both calls without asking the mount.
+                is "$(head -qn 1 {m/$N,$B}/mapped | xargs)" 'other other'
                 $KEELFS umount m; wait $mounter
                 """);
     }
