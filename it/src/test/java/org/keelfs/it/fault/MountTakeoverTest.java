@@ -138,11 +138,11 @@ final class MountTakeoverTest {
         run(
                 """
                 echo synced >$A/read; echo base >$A/log; seq 50000 | tee expected >$A/source; sync $A/*
-                signal STOP node1 node2 node3; unsent ">>$A/log" more; timeout 20 setsid -w gzip -k $A/source
-                mkdir $A/d; signal STOP metadata1; timeout 20 mkdir $A/d/one; timeout 20 mv $A/d/{one,two}; crash; signal CONT metadata1 node1 node2 node3
+                signal STOP node1 node2 node3; unsent ">>$A/log" more; mkdir $A/d; gzip <$A/source >$A/d/source.gz
+                signal STOP metadata1; timeout 20 mkdir $A/d/one; timeout 20 mv $A/d/{one,two}; crash; signal CONT metadata1 node1 node2 node3
                 is "$(<$A/read)" synced; rm $A/source; exits 0 $KEELFS sync $A
-                zcat $B/source.gz | cmp - expected; is "$(xargs <$B/log) $(ls $B/d)" 'base more two'
-                shows '^crash: .*mnt1 .*no change was lost'
+                zcat $B/d/source.gz | cmp - expected; is "$(xargs <$B/log) $(ls $B/d | xargs)" 'base more source.gz two'
+                shows '^crash: .*mnt1 .*a new process has taken over'
                 echo new >$B/read; is "$(<$A/read)" new; restart
                 """);
     }
