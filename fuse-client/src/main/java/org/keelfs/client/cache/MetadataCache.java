@@ -180,6 +180,11 @@ public final class MetadataCache {
         inodes.invalidate(inode);
     }
 
+    /** Whether an inode is cached, and has the link count 0. */
+    public boolean hasNoLink(InodeId inode) {
+        return inode(inode) instanceof CachedInode known && known.attributes().linkCount() == 0;
+    }
+
     /** Remembers an inode that this mount removed, with link count 0. */
     public void sawRemoved(Attributes last) {
         Cell cell = record.cell();

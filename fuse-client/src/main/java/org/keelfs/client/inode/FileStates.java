@@ -2,10 +2,12 @@ package org.keelfs.client.inode;
 
 import java.util.Collection;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
+import org.keelfs.client.restart.Fact;
 import org.keelfs.client.restart.MountRecord;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
@@ -18,6 +20,7 @@ public final class FileStates {
     private final ConcurrentHashMap<InodeId, FileState> states = new ConcurrentHashMap<>();
     private final AtomicLong disowned = new AtomicLong();
     private final MountRecord record;
+    private final Set<InodeId> deleting = ConcurrentHashMap.newKeySet();
 
     /**
      * @param record keeps the write-back errors for a successor
@@ -112,5 +115,25 @@ public final class FileStates {
 
     public Collection<FileState> all() {
         return List.copyOf(states.values());
+    }
+
+    /** Notes that a file without a link is about to be unpinned, which may delete it. */
+    public void beginDeleting(InodeId inode) {
+        deleting.add(inode);
+        record.add(new Fact.Deleting(inode));
+    }
+
+    /** The unpin of a file has its outcome. */
+    public void endDeleting(InodeId inode) {
+        if (deleting.remove(inode)) {
+            record.remove(new Fact.Deleting(inode));
+        }
+    }
+
+    /**
+     * Whether this process or its predecessor has {@link #beginDeleting begun to delete} a file.
+     */
+    public boolean isDeleting(InodeId inode) {
+        return deleting.contains(inode);
     }
 }

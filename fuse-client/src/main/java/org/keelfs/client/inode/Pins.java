@@ -38,6 +38,7 @@ public record Pins(
             return;
         }
         try (NamespaceWriter.PendingChange _ = writer.change(inodes)) {
+            inodes.stream().filter(cache::hasNoLink).forEach(states::beginDeleting);
             var outcomes =
                     writer.submit(
                             inodes.stream().map(inode -> writer.issuePin(inode, false)).toList());
@@ -54,6 +55,7 @@ public record Pins(
     }
 
     private void onUnpinned(InodeId inode) {
+        states.endDeleting(inode);
         Objects.requireNonNull(states.ifPresent(inode)).handles.onUnpinned();
         if (access.tryLock(inode) instanceof FileState state) {
             state.close(); // Drops the state if it is idle now.

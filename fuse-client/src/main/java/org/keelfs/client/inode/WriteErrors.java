@@ -153,10 +153,10 @@ public final class WriteErrors {
     }
 
     /**
-     * Ends {@link #barsReads}. The first failed read cannot, because the kernel ignores a failed
-     * read-ahead.
+     * Ends {@link #barsReads}, once an application knows of the loss. The first failed read cannot,
+     * because the kernel ignores a failed read-ahead.
      */
-    synchronized void tellReader() {
+    public synchronized void tellReader() {
         toldToReader = count;
         updateRecord();
     }

@@ -2,6 +2,7 @@ package org.keelfs.client.restart;
 
 import com.google.protobuf.ByteString;
 import org.keelfs.base.Errno;
+import org.keelfs.client.api.RequestScope;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.lock.LockOwner;
 import org.keelfs.lock.RangeLock;
@@ -199,11 +200,17 @@ public sealed interface Fact {
     /** The entries of this directory in the kernel may be stale, and are being expired. */
     record ExpiringNames(InodeId directory) implements Fact {}
 
+    /** The last close of a file without a link may have reached the server. */
+    record Deleting(InodeId inode) implements Fact {}
+
     /** The last attributes of a removed inode that may be a working directory or an open pipe. */
     record Removed(Attr attributes) implements Fact {}
 
     /** The owner and the path of a file with unsaved writes, which lost+found would need. */
     record LastKnown(SpooledFile file) implements Fact {}
+
+    /** Another ESTALE would reach this application. */
+    record Retrying(RequestScope.Retry retry) implements Fact {}
 
     /** A step of a request of the kernel that may have no reply yet ({@link Receipt}). */
     sealed interface OfRequest extends Fact {

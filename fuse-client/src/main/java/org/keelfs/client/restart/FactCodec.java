@@ -3,12 +3,15 @@ package org.keelfs.client.restart;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.stream.Stream;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.client.api.RequestScope.Retry;
+import org.keelfs.client.api.SystemCall;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.lock.LockKind;
 import org.keelfs.lock.LockOwner;
@@ -106,6 +109,9 @@ final class FactCodec {
             case Fact.InDoubt f -> words(42, f.request());
             case Fact.LastKnown f -> with(f.file().toByteArray(), 43);
             case Fact.SpoolKey f -> with(f.key().toByteArray(), 44);
+            case Fact.Deleting f -> words(45, f.inode().value());
+            case Fact.Retrying(Retry(int thread, SystemCall call, long sinceNs)) ->
+                    with(call.registers().getBytes(StandardCharsets.US_ASCII), 46, thread, sinceNs);
         };
     }
 
@@ -274,6 +280,14 @@ final class FactCodec {
             case 42 -> new Fact.InDoubt(w[1]);
             case 43 -> new Fact.LastKnown(SpooledFile.parseFrom(bytes(w, 1)));
             case 44 -> new Fact.SpoolKey(ByteString.copyFrom(bytes(w, 1)));
+            case 45 -> new Fact.Deleting(new InodeId(w[1]));
+            case 46 ->
+                    new Fact.Retrying(
+                            new Retry(
+                                    (int) w[1],
+                                    new SystemCall(
+                                            new String(bytes(w, 3), StandardCharsets.US_ASCII)),
+                                    w[2]));
             default -> throw new FsException(Errno.EINVAL, "an entry of the unknown kind " + w[0]);
         };
     }

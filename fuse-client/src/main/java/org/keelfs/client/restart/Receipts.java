@@ -1,5 +1,6 @@
 package org.keelfs.client.restart;
 
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BooleanSupplier;
@@ -11,6 +12,8 @@ public final class Receipts implements RequestScope {
 
     /** The receipts of earlier processes whose requests this process has not replied to. */
     private final Map<Long, Receipt> inherited = new ConcurrentHashMap<>();
+
+    private volatile List<Retry> inheritedRetries = List.of();
 
     public Receipts(MountRecord record) {
         this.record = record;
@@ -26,12 +29,12 @@ public final class Receipts implements RequestScope {
         if (resent == null) {
             receipt.close();
         } else if (hasReplied) {
-            forget(request);
+            onReplied(request);
         }
         return hasReplied;
     }
 
-    private void forget(long request) {
+    private void onReplied(long request) {
         if (inherited.remove(request) instanceof Receipt receipt) {
             receipt.close();
         }
@@ -40,6 +43,23 @@ public final class Receipts implements RequestScope {
     /** Takes over the receipts of the previous process. */
     public void inherit(MountRecord.Facts facts) {
         facts.of(Fact.OfRequest.class).forEach(fact -> inherited(fact.request()).add(_ -> fact));
+        inheritedRetries = facts.of(Fact.Retrying.class).map(Fact.Retrying::retry).toList();
+        inheritedRetries.forEach(this::keep);
+    }
+
+    @Override
+    public void keep(Retry retry) {
+        record.add(new Fact.Retrying(retry));
+    }
+
+    @Override
+    public void forget(Retry retry) {
+        record.remove(new Fact.Retrying(retry));
+    }
+
+    @Override
+    public List<Retry> inheritedRetries() {
+        return inheritedRetries;
     }
 
     /** The receipt of a request that the previous process was serving. */

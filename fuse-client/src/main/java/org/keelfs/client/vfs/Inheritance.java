@@ -69,6 +69,7 @@ public final class Inheritance {
     /** The inodes that need their WRITE lease. On the others, this process continues with READ. */
     private final Set<InodeId> inUse = new LinkedHashSet<>();
 
+    private List<InodeId> deleting = List.of();
     private Runnable awaitCommands = () -> {};
 
     Inheritance(
@@ -122,6 +123,8 @@ public final class Inheritance {
                         jobOf);
         parts.writers().inherit(facts, jobOf);
         facts.of(Fact.LastKnown.class).forEach(known -> lostFiles.expect(known.file()));
+        deleting = facts.of(Fact.Deleting.class).map(Fact.Deleting::inode).toList();
+        deleting.forEach(parts.states()::beginDeleting);
         restoreLeases(facts);
         facts.of(Fact.StalePages.class)
                 .forEach(
@@ -237,6 +240,7 @@ public final class Inheritance {
             grace.keepPinned(inode);
             change(inode, state -> state.inheritPin(pin.getUnnamedBytes()));
         }
+        deleting.forEach(parts.states()::endDeleting);
     }
 
     private void settle(InodeId inode, KeptLease kept) {

@@ -272,7 +272,11 @@ final class Recalls implements RecallTarget {
                 data.tellAllocatedDelta(inode, file.sectors::add);
                 file.onDropped(data.storedSize(inode));
             }
+            boolean isReported = state.writeRefused && !state.errors.barsReads();
             abandon(inode, refusal.errno(), refusal.getMessage());
+            if (isReported) {
+                state.errors.tellReader();
+            }
             return true;
         }
     }
@@ -343,8 +347,7 @@ final class Recalls implements RecallTarget {
      */
     private boolean isUnreachable(FileState state) {
         return !state.handles.isOpen()
-                && cache.inode(state.inode) instanceof CachedInode known
-                && known.attributes().linkCount() == 0;
+                && (states.isDeleting(state.inode) || cache.hasNoLink(state.inode));
     }
 
     /**

@@ -195,6 +195,7 @@ public final class KernelMount extends MountLife {
                         ? inherited.negotiation()
                         : mount(options.within(fileSystem.privileges()));
         onMounted();
+        requests.retries.continueIn(scope);
         watch(requests::interruptKilled);
         watch(() -> requests.retries.sweep(SystemCall::hasLeft));
         if (connection instanceof KernelConnection known) {

@@ -119,9 +119,10 @@ final class Serving {
     }
 
     private boolean attempt(Exchange x, boolean mayBlock) {
+        RequestScope.Retry ended = null;
         try {
             int bytes = mayBlock ? dispatchWaiting(x) : dispatch.serve(x, false);
-            beforeAnswer(x, null);
+            ended = beforeAnswer(x, null);
             if (bytes != Dispatch.NO_REPLY && !x.replyOk(bytes)) {
                 dispatch.undo(x);
             }
@@ -136,10 +137,12 @@ final class Serving {
                     && requests.retries.reachesProgram(x.pid())) {
                 errno = Errno.ENOENT; // As for a removed working directory on a local disk.
             }
-            beforeAnswer(x, errno);
+            requests.retries.forget(ended);
+            ended = beforeAnswer(x, errno);
             x.replyError(errno);
             count(x, 0);
         }
+        requests.retries.forget(ended);
         return true;
     }
 
@@ -151,11 +154,11 @@ final class Serving {
         }
     }
 
-    private void beforeAnswer(Exchange x, @Nullable Errno errno) {
-        requests.retries.onAnswer(x.pid(), x.opcode(), errno == Errno.ESTALE);
+    private RequestScope.@Nullable Retry beforeAnswer(Exchange x, @Nullable Errno errno) {
         if (CallTrace.PROCESS.isOn()) {
             TracedRequests.add(x, errno);
         }
+        return requests.retries.onAnswer(x.pid(), x.opcode(), errno == Errno.ESTALE);
     }
 
     /**
@@ -304,7 +307,7 @@ final class Serving {
         } finally {
             requests.leave(x, ticket);
         }
-        beforeAnswer(x, errno);
+        requests.retries.forget(beforeAnswer(x, errno));
         NativeBuffer reply = smallReplies.take();
         try {
             Exchange answered = x.withReply(reply);

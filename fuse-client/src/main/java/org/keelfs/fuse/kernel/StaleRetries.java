@@ -3,9 +3,11 @@ package org.keelfs.fuse.kernel;
 import java.util.Comparator;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiPredicate;
 import java.util.function.IntFunction;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.client.api.RequestScope;
+import org.keelfs.client.api.RequestScope.Retry;
 import org.keelfs.client.api.SystemCall;
 import org.keelfs.fuse.kernel.protocol.Opcode;
 
@@ -25,11 +27,10 @@ final class StaleRetries {
      */
     static final int THREADS_MAX = 32_768;
 
-    private record Retry(SystemCall call, long number) {}
-
     private final Map<Integer, Retry> retries = new ConcurrentHashMap<>();
-    private final AtomicLong lastNumber = new AtomicLong();
+
     private final IntFunction<SystemCall> calls;
+    private volatile RequestScope scope = RequestScope.NONE;
 
     /**
      * @param calls returns the current system call of a thread
@@ -38,21 +39,50 @@ final class StaleRetries {
         this.calls = calls;
     }
 
-    /** Called just before the reply to a request, while its thread is still waiting. */
-    void onAnswer(int thread, int opcode, boolean stale) {
+    /** Continues the retries of the previous process, and keeps all for the next one. */
+    void continueIn(RequestScope kept) {
+        scope = kept;
+        kept.inheritedRetries().stream()
+                .sorted(Comparator.comparingLong(Retry::sinceNs))
+                .forEach(retry -> forget(retries.put(retry.thread(), retry)));
+    }
+
+    /**
+     * Called just before the reply to a request, while its thread is still waiting.
+     *
+     * @return the retry that the reply ends, for {@link #forget}. Until the reply is written, a
+     *     successor may get the request again
+     */
+    @Nullable Retry onAnswer(int thread, int opcode, boolean stale) {
         if (thread == 0 || isOnOpenFile(opcode)) {
-            return;
+            return null;
         }
         if (stale) {
             if (retries.size() >= THREADS_MAX) {
-                retries.entrySet().stream()
-                        .min(Comparator.comparingLong(each -> each.getValue().number))
-                        .ifPresent(oldest -> retries.remove(oldest.getKey()));
+                retries.values().stream()
+                        .min(Comparator.comparingLong(Retry::sinceNs))
+                        .ifPresent(this::end);
             }
-            retries.put(thread, new Retry(calls.apply(thread), lastNumber.incrementAndGet()));
-        } else if (retries.get(thread) instanceof Retry retry
-                && !(mayPrecedeWork(opcode) && retry.call.mayBe(calls.apply(thread)))) {
-            retries.remove(thread);
+            var retry = new Retry(thread, calls.apply(thread), System.nanoTime());
+            scope.keep(retry);
+            return retries.put(thread, retry);
+        }
+        boolean ends =
+                retries.get(thread) instanceof Retry retry
+                        && !(mayPrecedeWork(opcode) && retry.call().mayBe(calls.apply(thread)));
+        return ends ? retries.remove(thread) : null;
+    }
+
+    /** Called after the reply, with the result of {@link #onAnswer}. */
+    void forget(@Nullable Retry ended) {
+        if (ended != null) {
+            scope.forget(ended);
+        }
+    }
+
+    private void end(Retry retry) {
+        if (retries.remove(retry.thread(), retry)) {
+            scope.forget(retry);
         }
     }
 
@@ -85,8 +115,8 @@ final class StaleRetries {
     void sweep(BiPredicate<Integer, SystemCall> hasLeft) {
         retries.forEach(
                 (thread, retry) -> {
-                    if (hasLeft.test(thread, retry.call)) {
-                        retries.remove(thread, retry);
+                    if (hasLeft.test(thread, retry.call())) {
+                        end(retry);
                     }
                 });
     }
@@ -95,7 +125,7 @@ final class StaleRetries {
     boolean repeats(int thread) {
         SystemCall call = calls.apply(thread);
         Retry retry = retries.get(thread);
-        return !call.isNeverRepeated() && (retry == null || !retry.call.mayBe(call));
+        return !call.isNeverRepeated() && (retry == null || !retry.call().mayBe(call));
     }
 
     /**

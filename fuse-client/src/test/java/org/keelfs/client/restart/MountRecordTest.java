@@ -70,6 +70,8 @@ final class MountRecordTest {
         {42, 21},
         {43, 0},
         {44, 0},
+        {45, 21},
+        {46, 21, 22, 0},
     };
 
     private final PrivateMemory memory = new PrivateMemory();

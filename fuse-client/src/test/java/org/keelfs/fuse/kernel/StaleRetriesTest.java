@@ -7,6 +7,9 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.io.IOException;
 import org.junit.jupiter.api.Test;
 import org.keelfs.client.api.SystemCall;
+import org.keelfs.client.restart.MountRecord;
+import org.keelfs.client.restart.PrivateMemory;
+import org.keelfs.client.restart.Receipts;
 import org.keelfs.fuse.kernel.protocol.Opcode;
 
 final class StaleRetriesTest {
@@ -14,7 +17,29 @@ final class StaleRetriesTest {
     private final StaleRetries retries = new StaleRetries(_ -> call);
 
     private void answer(int opcode, boolean stale) {
-        retries.onAnswer(7, opcode, stale);
+        retries.forget(retries.onAnswer(7, opcode, stale));
+    }
+
+    private static StaleRetries nextProcess(PrivateMemory memory) throws IOException {
+        var record = new MountRecord(memory);
+        var receipts = new Receipts(record);
+        receipts.inherit(record.take());
+        record.forgetInherited();
+        var next = new StaleRetries(_ -> SystemCall.UNKNOWN);
+        next.continueIn(receipts);
+        return next;
+    }
+
+    @Test
+    void aRetryOutlastsCrashesUntilTheReplyToItsWorkIsWritten() throws IOException {
+        var memory = new PrivateMemory();
+        var _ = nextProcess(memory).onAnswer(7, Opcode.GETATTR, true);
+        assertFalse(nextProcess(memory).repeats(7));
+        var _ = nextProcess(memory).onAnswer(7, Opcode.CREATE, false);
+        StaleRetries third = nextProcess(memory);
+        assertFalse(third.repeats(7));
+        third.forget(third.onAnswer(7, Opcode.CREATE, false));
+        assertTrue(nextProcess(memory).repeats(7));
     }
 
     @Test

@@ -23,7 +23,7 @@ final class HostScripts implements AutoCloseable {
 signal() { local s=$1 p; shift; for p; do kill -$s $(<$D/pid/$p.pid); done; }
 finish() { kill -CONT $(cat $D/pid/*.pid) || true; cleanup || true; kill -9 $(jobs -p) || true; }
 cleanup() { :; }
-set -E; trap 'echo "failed: $BASH_COMMAND" >&2' ERR; trap 'finish 2>/dev/null' EXIT
+set -E; trap 'echo "failed: ${BASH_COMMAND:0:100}" >&2' ERR; trap 'finish 2>/dev/null' EXIT
 admin() { $KEELFS "$@" --dir $D; }
 await() { local end=$((SECONDS + 90)); until eval "$1"; do
   [ $SECONDS -lt $end ] || { echo "not in time: $1" >&2; return 1; }; sleep 0.1; done; }

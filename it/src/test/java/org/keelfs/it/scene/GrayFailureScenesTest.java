@@ -271,6 +271,26 @@ final class GrayFailureScenesTest {
         awaitRecovery(run);
     }
 
+    @Scene("programs=0 servers=1 nodes=3 mounts=2 mount.dirty-age=60s")
+    void aFileStaysReadableIfItsWriterHasGotEnospc(Simulation run) {
+        run.cluster().expectError("not yet written are lost: no layout");
+        var shell = MountShell.on(run, 1);
+        ServerHost full = run.cluster().nodes().getLast();
+        try (Descriptor file =
+                shell.process().create(InodeId.ROOT, Name.of("f"), OpenFlags.READ_WRITE)) {
+            file.write(0, new byte[100], false);
+            try (var _ = run.faults().beginCustom(FaultKind.FULL_DISK, full, full.fillDisk(0))) {
+                VirtualTime.sleep(10 * S);
+                assertThrows(FailedCall.class, () -> file.fsync(false));
+                MountShell.on(run, 2).read("f");
+            }
+            try (Descriptor reader = MountShell.on(run, 1).open("f")) {
+                assertEquals(0, reader.read(0, 100).length);
+            }
+            assertThrows(FailedCall.class, () -> file.fsync(false));
+        }
+    }
+
     /** A recall drops dirty data for which there is no space, once fsync(2) has reported that. */
     @Scene("programs=0 servers=1 nodes=3 mounts=2 mount.dirty-age=60s")
     void syncfsReportsALossForLackOfSpaceAsEnospc(Simulation run) {

@@ -257,6 +257,30 @@ final class RestartScenesTest {
         assertEquals("new", MountShell.on(run, 2).text("file"));
     }
 
+    /** The server has deleted the file, so it refuses the lease to an unprivileged host. */
+    @Scene("programs=0 servers=1 limited=1 dirty-ms=3000 delay-us=1000")
+    void theDataOfAFileThatItsLastCloseHasDeletedIsNoLoss(Simulation run)
+            throws InterruptedException {
+        var shell = MountShell.on(run, 1);
+        shell.append("other", "x");
+        for (long delayUs = 1_500; delayUs < 3_000; delayUs += 500) {
+            Descriptor file = shell.process().createUnnamed(InodeId.ROOT);
+            file.write(0, bytes("gone"), false);
+            Thread close = Thread.startVirtualThread(file::close);
+            VirtualTime.sleep(delayUs * MS / 1_000);
+            Thread crash = Thread.startVirtualThread(() -> run.faults().crash(first(run)));
+            VirtualTime.sleep(5 * MS);
+            try (var _ = run.faults().begin(FaultKind.KILL, run.cluster().leader())) {
+                VirtualTime.sleep(3 * S);
+            }
+            crash.join();
+            close.join();
+            VirtualTime.sleep(3 * S);
+        }
+        shell.append("other", "y");
+        assertEquals("xy", MountShell.on(run, 2).text("other"));
+    }
+
     /** Such a host can save a file only in the name of its owner. */
     @Scene("programs=0 level=2 limited=1 dirty-ms=3000")
     void aConflictAfterACrashLeavesTheDataInLostAndFound(Simulation run)
