@@ -56,6 +56,7 @@ final class LostAndFoundTest {
     grep '/shared/foreign wait in .*spool' host.log | grep -o 'lost+found does not.*'
     (cd root; find . -path '*lost+found*' -printf '%p %m %U\\n' | sed -E 's|/[^/]*Z|/TIME|; s|/[0-9]+-|/N-|; s|-[0-9a-f]{8}|-X|' | LC_ALL=C sort)
     as 1001 sh -c 'cat host/home/own/lost+found-*/*/*'
+    alice sh -c '! cat private/secret-name' 2>&1 | grep -o 'Input/output error'
     alice sh -c 'cat person/shared/lost+found-1500-*/*/* private/lost+found/*/*-secret-name private/secret-name'
     alice sh -c 'getfattr -d private/lost+found/*/*' | grep ^user
     if grep -rla secret-name "$RUN"/data/metadata1 "$RUN"/log; then exit 1; fi
@@ -74,6 +75,7 @@ final class LostAndFoundTest {
     ./shared/lost+found-1500-X/TIME 700 1500
     ./shared/lost+found-1500-X/TIME/N-b 600 1500
     new
+    Input/output error
     new
     new
     old
