@@ -11,6 +11,7 @@ import org.keelfs.client.activity.WaitingCall;
 import org.keelfs.client.api.SystemCall;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.Getxattr;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.ReadIn;
+import org.keelfs.fuse.kernel.protocol.FuseStructs.WriteIn;
 import org.keelfs.fuse.kernel.protocol.Opcode;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
@@ -25,7 +26,8 @@ import org.keelfs.model.Name;
  * interrupted when the process is being killed, which is polled until the request is done.
  *
  * <p>The kernel sends no interrupt for background requests, such as asynchronous I/O, or for the
- * FLUSH of an exiting process. Their processes are therefore polled even without one.
+ * FLUSH of an exiting process. Their processes are therefore polled even without one. The
+ * write-back of mapped pages is never interrupted, whichever process has begun it.
  *
  * <p>One reader may receive an interrupt before another reader has registered the request here.
  * Such early interrupts are remembered for a while. Request numbers are never reused, so an old one
@@ -72,6 +74,10 @@ final class Requests {
         private final InodeId inode;
         private final boolean mayWaitForEver;
         private final boolean isDirectRead;
+
+        /** The kernel has marked these mapped pages as clean, so an error would lose them. */
+        private final boolean isPageWriteBack;
+
         private final @Nullable Name name;
         private final long sinceNs;
         private final int bufferBytes;
@@ -105,6 +111,9 @@ final class Requests {
             this.isDirectRead =
                     opcode == Opcode.READ
                             && (x.intAt(ReadIn.READ_FLAGS) & ReadIn.READ_LOCKOWNER) != 0;
+            this.isPageWriteBack =
+                    opcode == Opcode.WRITE
+                            && (x.intAt(WriteIn.WRITE_FLAGS) & WriteIn.WRITE_CACHE) != 0;
             this.name =
                     switch (opcode) {
                         case Opcode.LOOKUP, Opcode.UNLINK, Opcode.RMDIR -> x.nameAt(0);
@@ -150,7 +159,7 @@ final class Requests {
          * interrupt.
          */
         private boolean isOrphaned(long nowNs) {
-            if (pid == 0 || nowNs - lookedNs < POLL_INTERVAL_NS) {
+            if (pid == 0 || isPageWriteBack || nowNs - lookedNs < POLL_INTERVAL_NS) {
                 return false;
             }
             lookedNs = nowNs;

@@ -43,6 +43,23 @@ is $(grep -c waiting sync.said) 1
 """);
     }
 
+    /** The write-back has to wait, because the mount's leases have expired. */
+    @Test
+    void mappedPagesAreStoredAlthoughTheProcessThatWritesThemBackIsKilled() {
+        hosts.run(
+"""
+echo old >$A/f; sync $A/f
+python3 - $A/f <<'END' & writer=$!
+import mmap, os, sys, time
+pages = mmap.mmap(os.open(sys.argv[1], os.O_RDWR), 0); pages[:3] = b"new"; open("ready", "w")
+while not os.path.exists("go"): time.sleep(0.05)
+open("flushes", "w"); pages.flush()
+END
+await '[ -e ready ]'; signal STOP metadata1; sleep 12; touch go; await '[ -e flushes ]'; sleep 1
+kill -9 $writer; sleep 4; signal CONT metadata1; wait $writer || true; is "$(<$B/f)" new
+""");
+    }
+
     @Test
     void aProcessThatIsKilledAfterTheUnmountLosesNothing() {
         hosts.run(
