@@ -345,6 +345,7 @@ final class GrayFailureScenesTest {
     void aNodeWithoutAFreeByteRegistersWithARestartedServer(Simulation run) {
         createFiles(run, FILE_BYTES);
         new ClusterWatch(run).awaitReplicated();
+        VirtualTime.sleep(S); // A write that is still on its way would stop the full node.
         ServerHost full = run.cluster().nodes().getLast();
         String registered = full + " INFO MetadataLink registered";
         try (var _ = run.faults().beginCustom(FaultKind.FULL_DISK, full, full.fillDisk(0))) {
