@@ -27,35 +27,36 @@
     <!-- The runnable distribution: every module's jar except it, and what they need to run on Linux. -->
     <dist.lib>${maven.multiModuleProjectDirectory}/target/dist/lib</dist.lib>
 
-    <awaitility.version>4.3.0</awaitility.version>
-    <archunit.version>1.5.0</archunit.version>
-    <bouncycastle.version>1.84</bouncycastle.version>
-    <caffeine.version>3.2.4</caffeine.version>
+    <awaitility.version>4.4.1</awaitility.version>
+    <archunit.version>1.5.1</archunit.version>
+    <bouncycastle.version>1.87</bouncycastle.version>
+    <caffeine.version>3.3.1</caffeine.version>
     <commons-compress.version>1.28.0</commons-compress.version>
-    <conscrypt.version>2.9.0</conscrypt.version>
-    <xz.version>1.12</xz.version>
-    <zstd.version>1.5.7-28</zstd.version>
-    <lz4.version>1.14.1</lz4.version>
-    <errorprone.version>2.50.0</errorprone.version>
-    <google-java-format.version>1.34.1</google-java-format.version>
-    <grpc.version>1.85.1</grpc.version>
-    <jackson.version>2.22.2</jackson.version>
+    <conscrypt.version>2.10.0</conscrypt.version>
+    <xz.version>1.13</xz.version>
+    <zstd.version>1.6.0-3</zstd.version>
+    <lz4.version>1.17.1</lz4.version>
+    <errorprone.version>2.54.0</errorprone.version>
+    <!-- 1.37 fails in Spotless. The layout of 2.0 would change most files, and the patches in it/variants. -->
+    <google-java-format.version>1.36.1</google-java-format.version>
+    <grpc.version>1.86.0</grpc.version>
+    <jackson.version>2.23.1</jackson.version>
     <jazzer.version>0.30.0</jazzer.version>
-    <jnr-ffi.version>2.3.4</jnr-ffi.version>
+    <jnr-ffi.version>2.3.7</jnr-ffi.version>
     <jnr-fuse.version>0.5.8</jnr-fuse.version>
-    <jspecify.version>1.0.0</jspecify.version>
+    <jspecify.version>1.0.1</jspecify.version>
     <junit.version>6.1.3</junit.version>
-    <logback.version>1.6.4</logback.version>
-    <prometheus.version>1.7.0</prometheus.version>
-    <netty.version>4.2.17.Final</netty.version>
-    <netty-tcnative.version>2.0.81.Final</netty-tcnative.version>
-    <nullaway.version>0.14.2</nullaway.version>
+    <logback.version>1.6.10</logback.version>
+    <prometheus.version>1.10.0</prometheus.version>
+    <netty.version>4.2.22.Final</netty.version>
+    <netty-tcnative.version>2.0.87.Final</netty-tcnative.version>
+    <nullaway.version>0.14.4</nullaway.version>
     <picocli.version>4.7.7</picocli.version>
-    <protobuf.version>4.36.1</protobuf.version>
+    <protobuf.version>4.37.1</protobuf.version>
     <ratis.version>3.3.0</ratis.version>
-    <rocksdb.version>11.8.1</rocksdb.version>
-    <selenium.version>4.53.0</selenium.version>
-    <slf4j.version>2.0.19</slf4j.version>
+    <rocksdb.version>11.14.0</rocksdb.version>
+    <selenium.version>4.55.0</selenium.version>
+    <slf4j.version>2.0.20</slf4j.version>
     <tink.version>1.24.0</tink.version>
 
     <!-- Error Prone: warnings off as a class, the chosen ones below are errors. -->
@@ -329,17 +330,17 @@
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-resources-plugin</artifactId>
-          <version>3.3.1</version>
+          <version>3.5.0</version>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-install-plugin</artifactId>
-          <version>3.1.4</version>
+          <version>3.2.0</version>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-compiler-plugin</artifactId>
-          <version>3.14.1</version>
+          <version>3.16.0</version>
           <configuration>
             <parameters>true</parameters>
             <showWarnings>true</showWarnings>
@@ -359,7 +360,7 @@
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-jar-plugin</artifactId>
-          <version>3.4.2</version>
+          <version>3.5.1</version>
           <configuration>
             <!-- Quick and checked builds share it: newer classes need not be the other's. -->
             <forceCreation>true</forceCreation>
@@ -369,7 +370,7 @@
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-surefire-plugin</artifactId>
-          <version>3.5.5</version>
+          <version>3.7.0</version>
           <configuration>
             <argLine>${jvm.args} -Xmx1g -Djava.io.tmpdir=${java.io.tmpdir}</argLine>
             <trimStackTrace>false</trimStackTrace>
@@ -387,7 +388,7 @@
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-dependency-plugin</artifactId>
-          <version>3.9.0</version>
+          <version>3.11.0</version>
           <executions>
             <execution>
               <id>dist</id>
@@ -400,7 +401,6 @@
                 <excludeGroupIds>org.keelfs</excludeGroupIds>
                 <excludeClassifiers>osx-x86_64,osx-aarch_64,windows-x86_64,linux-riscv64</excludeClassifiers>
                 <outputDirectory>${dist.lib}</outputDirectory>
-                <silent>true</silent>
               </configuration>
             </execution>
             <execution>
@@ -415,25 +415,24 @@
                 <includes>librocksdbjni-linux64.so,librocksdbjni-linux-aarch64.so</includes>
                 <outputDirectory>${dist.lib}</outputDirectory>
                 <markersDirectory>${dist.lib}</markersDirectory>
-                <silent>true</silent>
               </configuration>
             </execution>
           </executions>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
-          <artifactId>maven-toolchains-plugin</artifactId>
-          <version>3.2.0</version>
+          <artifactId>maven-enforcer-plugin</artifactId>
+          <version>3.8.0</version>
         </plugin>
         <plugin>
           <groupId>io.github.ascopes</groupId>
           <artifactId>protobuf-maven-plugin</artifactId>
-          <version>3.10.3</version>
+          <version>5.1.14</version>
         </plugin>
         <plugin>
           <groupId>com.diffplug.spotless</groupId>
           <artifactId>spotless-maven-plugin</artifactId>
-          <version>3.0.0</version>
+          <version>3.12.0</version>
           <configuration>
             <java>
               <includes>
@@ -448,6 +447,42 @@
         </plugin>
       </plugins>
     </pluginManagement>
+    <plugins>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-enforcer-plugin</artifactId>
+        <inherited>false</inherited>
+        <executions>
+          <execution>
+            <goals>
+              <goal>enforce</goal>
+            </goals>
+            <configuration>
+              <rules>
+                <requireJavaVersion>
+                  <version>${maven.compiler.release}</version>
+                </requireJavaVersion>
+                <requireMavenVersion>
+                  <version>3.10</version>
+                </requireMavenVersion>
+              </rules>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
+        <groupId>com.diffplug.spotless</groupId>
+        <artifactId>spotless-maven-plugin</artifactId>
+        <executions>
+          <execution>
+            <phase>verify</phase>
+            <goals>
+              <goal>check</goal>
+            </goals>
+          </execution>
+        </executions>
+      </plugin>
+    </plugins>
   </build>
 
   <profiles>
@@ -551,56 +586,6 @@
             </plugin>
           </plugins>
         </pluginManagement>
-      </build>
-    </profile>
-
-    <!-- Maven itself on an older JDK: compile and test on one that is new enough. -->
-    <profile>
-      <id>older-jdk</id>
-      <activation>
-        <jdk>(,25)</jdk>
-      </activation>
-      <build>
-        <plugins>
-          <plugin>
-            <groupId>org.apache.maven.plugins</groupId>
-            <artifactId>maven-toolchains-plugin</artifactId>
-            <executions>
-              <execution>
-                <goals>
-                  <goal>select-jdk-toolchain</goal>
-                </goals>
-                <configuration>
-                  <version>[25,)</version>
-                </configuration>
-              </execution>
-            </executions>
-          </plugin>
-        </plugins>
-      </build>
-    </profile>
-
-    <!-- google-java-format parses with the JVM that runs Maven. -->
-    <profile>
-      <id>format</id>
-      <activation>
-        <jdk>[25,)</jdk>
-      </activation>
-      <build>
-        <plugins>
-          <plugin>
-            <groupId>com.diffplug.spotless</groupId>
-            <artifactId>spotless-maven-plugin</artifactId>
-            <executions>
-              <execution>
-                <phase>verify</phase>
-                <goals>
-                  <goal>check</goal>
-                </goals>
-              </execution>
-            </executions>
-          </plugin>
-        </plugins>
       </build>
     </profile>
   </profiles>

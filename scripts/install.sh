@@ -3,7 +3,7 @@
 
 JDK_MIN=25
 
-# Archives are unpacked here when apt cannot install a JDK or Maven.
+# Archives are unpacked here when the host has no JDK or Maven that is new enough.
 TOOL_CACHE="${XDG_CACHE_HOME:-${HOME:-$KEELFS_ROOT/target}/.cache}/keelfs"
 
 JDK_DIRECTORIES=(/usr/lib/jvm "$TOOL_CACHE")
@@ -15,8 +15,9 @@ declare -A TEMURIN_SHA256=(
     [aarch64]=621f7196f0b682fb557da58bec89bd7dfe5419811fe1c0ba75c9cc8432f084c7
 )
 
-MAVEN_URL=https://repo.maven.apache.org/maven2/org/apache/maven/apache-maven/3.9.12/apache-maven-3.9.12-bin.tar.gz
-MAVEN_SHA256=fa2c9948729296c23afd18fd01a90f62cdda09a46191b54a8bc3764c2eee812e
+MAVEN_MIN=3.10
+MAVEN_URL=https://repo.maven.apache.org/maven2/org/apache/maven/apache-maven/3.10.3/apache-maven-3.10.3-bin.tar.gz
+MAVEN_SHA256=b1700e1b386c37af31b844749c33b478b7074646af6bd7f399eede47538176a1
 
 # What the tests with real kubelets run. Change the name of the directory when you change a version.
 KUBERNETES_TOOLS="$TOOL_CACHE/kubernetes-1.34.3"
@@ -198,9 +199,16 @@ ensure_jdk() {
     find_jdk || die "$TOOL_CACHE/temurin-$JDK_MIN is damaged: remove it"
 }
 
-# ensure_maven: puts mvn on the PATH, from the same three sources as the JDK.
+# has_maven: whether the mvn on the PATH is new enough.
+has_maven() {
+    local version
+    version="$(mvn --version --quiet 2>/dev/null)" && printf '%s\n' "$MAVEN_MIN" "$version" | sort --version-sort --check=quiet
+}
+
+# ensure_maven: puts mvn on the PATH: one that is there, else Apache's archive. Debian's package is too old.
 ensure_maven() {
-    local why
-    PATH="$PATH:$TOOL_CACHE/maven/bin"
-    try_packages mvn=maven || why="$(unpack_archive maven "$MAVEN_URL" "$MAVEN_SHA256")" || die "install Maven ($why)"
+    local why name="maven-$MAVEN_MIN"
+    has_maven && return 0
+    [ -d "$TOOL_CACHE/$name" ] || why="$(unpack_archive "$name" "$MAVEN_URL" "$MAVEN_SHA256")" || die "install Maven $MAVEN_MIN ($why)"
+    PATH="$TOOL_CACHE/$name/bin:$PATH"
 }
