@@ -60,11 +60,12 @@
     <tink.version>1.24.0</tink.version>
 
     <!-- Error Prone: warnings off as a class, the chosen ones below are errors. -->
-    <errorprone.checks>-XepDisableAllWarnings -XepExcludedPaths:.*/generated-(test-)?sources/.* -Xep:CheckReturnValue:ERROR -Xep:FutureReturnValueIgnored:ERROR -Xep:GuardedBy:ERROR -Xep:StaticGuardedByInstance:ERROR -Xep:FormatString:ERROR -Xep:ReferenceEquality:ERROR -Xep:UnusedVariable:ERROR -Xep:UnusedMethod:ERROR -Xep:UnusedNestedClass:ERROR -Xep:MissingOverride:ERROR -Xep:DefaultCharset:ERROR -Xep:IntLongMath:ERROR -Xep:NarrowingCompoundAssignment:ERROR -Xep:OperatorPrecedence:ERROR -Xep:WaitNotInLoop:ERROR -Xep:SynchronizeOnNonFinalField:ERROR -Xep:DoubleCheckedLocking:ERROR -Xep:NonAtomicVolatileUpdate:ERROR -Xep:LockNotBeforeTry:ERROR -Xep:StreamResourceLeak:ERROR -Xep:CatchAndPrintStackTrace:ERROR -Xep:Finally:ERROR -Xep:MissingFail:ERROR -Xep:ThreadJoinLoop:ERROR</errorprone.checks>
+    <errorprone.checks>-XepDisableAllWarnings -XepExcludedPaths:.*/generated-(test-)?sources/.* -Xep:CheckReturnValue:ERROR -Xep:FutureReturnValueIgnored:ERROR -Xep:GuardedBy:ERROR -Xep:StaticGuardedByInstance:ERROR -Xep:FormatString:ERROR -Xep:ReferenceEquality:ERROR -Xep:UnusedVariable:ERROR -Xep:UnusedMethod:ERROR -Xep:UnusedNestedClass:ERROR -Xep:MissingOverride:ERROR -Xep:DefaultCharset:ERROR -Xep:IntLongMath:ERROR -Xep:NarrowingCompoundAssignment:ERROR -Xep:OperatorPrecedence:ERROR -Xep:WaitNotInLoop:ERROR -Xep:SynchronizeOnNonFinalField:ERROR -Xep:DoubleCheckedLocking:ERROR -Xep:NonAtomicVolatileUpdate:ERROR -Xep:LockNotBeforeTry:ERROR -Xep:StreamResourceLeak:ERROR -Xep:CatchAndPrintStackTrace:ERROR -Xep:Finally:ERROR -Xep:MissingFail:ERROR -Xep:ThreadJoinLoop:ERROR -Xep:FallThrough:ERROR</errorprone.checks>
     <errorprone.main>-Xplugin:ErrorProne ${errorprone.checks} -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true -XepOpt:NullAway:CustomContractAnnotations=org.keelfs.base.Contract</errorprone.main>
     <!-- Tests pass null on purpose and initialise fields in set-up: no NullAway there. -->
     <errorprone.test>-Xplugin:ErrorProne ${errorprone.checks} -Xep:NullAway:OFF -Xep:FutureReturnValueIgnored:OFF</errorprone.test>
-    <lint.all>-Xlint:all,-processing,-serial</lint.all>
+    <!-- The code that protoc generates falls through, so Error Prone checks that instead. -->
+    <lint.all>-Xlint:all,-processing,-serial,-fallthrough</lint.all>
 
     <!-- What netty, RocksDB and jnr need on JDK 25 to run without a word on standard error. -->
     <jvm.args>--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -XX:+EnableDynamicAgentLoading -Xshare:auto</jvm.args>

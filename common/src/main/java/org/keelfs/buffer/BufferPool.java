@@ -64,6 +64,7 @@ public final class BufferPool implements AutoCloseable {
      * Memory of a fixed size. Each block has an arena of its own, so that it can be freed alone.
      */
     private record Block(Arena arena, ByteBuffer memory) {
+        @SuppressWarnings("MustBeClosedChecker") // see free()
         static Block of(int bytes) {
             Arena arena = Arena.ofShared();
             return new Block(arena, arena.allocate(bytes, ALIGNMENT_BYTES).asByteBuffer());
