@@ -67,6 +67,9 @@ final class ChaosCluster {
     /** Nodes that have exited because their disk was full. */
     private final Set<String> overfilled = new HashSet<>();
 
+    /** The IDs of the processes of mounts that were killed. */
+    private final Set<Long> crashed = new HashSet<>();
+
     ChaosCluster(Cluster cluster, ChaosWorkers workers) {
         this.cluster = cluster;
         this.workers = workers;
@@ -158,6 +161,7 @@ final class ChaosCluster {
         withoutConflicts(
                 () -> {
                     note("the process of mount%d is killed".formatted(number));
+                    crashed.add(cluster.pid("mount" + number).orElseThrow());
                     cluster.crashMount(number);
                 });
     }
@@ -331,7 +335,9 @@ final class ChaosCluster {
 
     /** Whether a fault explains this line of a part's log. */
     boolean explains(String part, String line) {
-        return overfilled.contains(part) && line.contains("No space left on device");
+        String replaced = "supervisor: process %d has ended unexpectedly; a new process takes over";
+        return (overfilled.contains(part) && line.contains("No space left on device"))
+                || crashed.stream().anyMatch(pid -> line.contains(replaced.formatted(pid)));
     }
 
     /** Starts a killed node with an empty disk, and waits until its old store is forgotten. */

@@ -117,7 +117,7 @@ $KEELFS job release $A; rm $A/d/mail
 """
 echo old >$B/f; admin snapshot create $N; echo new >$B/f; unsent ">>$A/f" late
 signal STOP mount1; admin restore $B --from $N; signal CONT mount1
-is "$(cat $A/f $B/f | xargs)" 'old old'
+exits 1 cat $A/f; says 'Input/output error'; is "$(cat $A/f $B/f | xargs)" 'old old'
 """);
     }
 
@@ -243,7 +243,7 @@ signal STOP mount1
 admin session evict $(admin session list | awk '/mnt1/ { print $1 }')
 admin session list >sessions; exits 1 grep mnt1 sessions; admin restore $B --from $N
 signal CONT mount1; await 'grep -qs late $D/mnt2/lost+found/*/*-evicted'
-is $(<$A/evicted) base
+exits 1 cat $A/evicted; says 'Input/output error'; is $(<$A/evicted) base
 """);
     }
 }
