@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Invariant;
 import org.keelfs.model.NodeId;
@@ -363,6 +364,11 @@ public class SealRound extends AskingRound<SealOutcome> {
 
     /** Step 3: brings the members to the contents T. */
     private void installEverywhere(Digest wanted, long nowNs, RoundEffects<SealOutcome> out) {
+        // A replica whose promise was late can stand in for a source that has fallen silent.
+        sources =
+                Stream.concat(sources.stream(), having(wanted, quorum()).stream())
+                        .distinct()
+                        .toList();
         int equal = 0;
         for (NodeId node : grant.set().nodes()) {
             var peer = peer(node);

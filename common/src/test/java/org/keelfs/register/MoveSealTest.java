@@ -69,6 +69,28 @@ final class MoveSealTest {
     }
 
     @Test
+    void aLateReplicaReplacesTheOnlySourceWhenThatFallsSilent() {
+        var three = new TestReplicas(3);
+        three.down(2);
+        var _ = three.write(three.open(5, ChunkGrant.Mode.WRITE), TestReplicas.FIRST, "a");
+        var grant = three.grant(6, ChunkGrant.Mode.READ);
+        var round = new SealRound(new SealPlan(grant, three.set(), null, TestReplicas.times()));
+        var outcomes = new ArrayList<SealOutcome>();
+        var queue = new ArrayDeque<Runnable>();
+        var effects = three.effects(round, outcomes, queue);
+        three.down(1);
+        round.start(0, effects);
+        queue.removeFirst().run();
+        queue.removeFirst().run();
+        three.down(1, 3);
+        round.onTick(round.nextDeadlineNs(), effects);
+        three.down(3);
+        assertInstanceOf(SealOutcome.Sealed.class, three.finish(round, outcomes, queue, effects));
+        assertEquals(three.node(1).state(), three.node(2).state());
+        assertEquals(1, three.node(2).sectorsInstalled());
+    }
+
+    @Test
     void aMemberThatPromisesLateIsSealedToo() {
         var round = move();
         var outcomes = new ArrayList<SealOutcome>();
