@@ -171,7 +171,7 @@ final class LeaderCutScenesTest {
         InodeId parent = maker.mkdir(ROOT, Name.of("parent"));
         maker.setXattr(parent, Acl.DEFAULT, acl);
         maker.mkdir(parent, Name.of("first"));
-        maker.fsyncDirectory(parent);
+        VirtualTime.sleep(100 * MS); // An fsync would end the construction, and so the batching.
         int count = 12;
         duringFault(
                 run,
