@@ -12,6 +12,7 @@ import java.util.concurrent.CompletionException;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.mount.ClientStack;
 import org.keelfs.it.system.host.Journal;
@@ -151,18 +152,27 @@ public final class MountHost implements ClusterMember {
      */
     public void endAbsence() {
         VirtualTime.sleep(NOTICE_NS);
-        UserProcess probe = kernel().startProcess();
-        try {
-            probe.statfs(InodeId.ROOT);
-            probe.fsyncDirectory(InodeId.ROOT);
-        } catch (FailedCall _) {
-            // It may report a loss, or meet the next fault.
+        while (!tryProbe()) {
+            journal.add(host + " may not be back yet");
         }
-        probe.exit();
         absences--;
         returnedNs = VirtualTime.now();
         reported.clear();
         journal.add(host + " is back");
+    }
+
+    /** Returns false if the probe is killed while it waits for the mount. */
+    private boolean tryProbe() {
+        UserProcess probe = kernel().startProcess();
+        try {
+            probe.statfs(InodeId.ROOT);
+            probe.fsyncDirectory(InodeId.ROOT);
+            return true;
+        } catch (FailedCall e) {
+            return e.errno() != Errno.EINTR; // It may report a loss, or meet the next fault.
+        } finally {
+            probe.exit();
+        }
     }
 
     public boolean hasBeenAbsent() {
