@@ -6,6 +6,8 @@ import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Invariant;
 import org.keelfs.model.ChunkId;
@@ -66,6 +68,7 @@ public final class FixTransfer {
     private final NodeId target;
     private final StampMap have;
     private final List<Source> sources;
+    private final Set<NodeId> dropped = new TreeSet<>();
     private final @Nullable Digest wanted;
     private final RequestTable requests;
     private final ArrayDeque<Need> needs = new ArrayDeque<>();
@@ -377,8 +380,17 @@ public final class FixTransfer {
         }
     }
 
+    /** Adds a source, unless this transfer has or had it. */
+    void offer(Source source) {
+        if (!dropped.contains(source.node())
+                && sources.stream().noneMatch(s -> s.node().equals(source.node()))) {
+            sources.add(source);
+        }
+    }
+
     /** Drops a source that cannot give the wanted values, and plans the fetches again. */
     private void dropSource(NodeId source) {
+        dropped.add(source);
         sources.removeIf(s -> s.node().equals(source));
         var again = new ArrayList<StampRun>();
         for (var fetches = fetching.entrySet().iterator(); fetches.hasNext(); ) {

@@ -365,10 +365,9 @@ public class SealRound extends AskingRound<SealOutcome> {
     /** Step 3: brings the members to the contents T. */
     private void installEverywhere(Digest wanted, long nowNs, RoundEffects<SealOutcome> out) {
         // A replica whose promise was late can stand in for a source that has fallen silent.
-        sources =
-                Stream.concat(sources.stream(), having(wanted, quorum()).stream())
-                        .distinct()
-                        .toList();
+        for (NodeId node : having(wanted, quorum())) {
+            addSource(node);
+        }
         int equal = 0;
         for (NodeId node : grant.set().nodes()) {
             var peer = peer(node);
@@ -390,6 +389,15 @@ public class SealRound extends AskingRound<SealOutcome> {
             grant.set().nodes().forEach(node -> maybeFix(node, nowNs, out));
         } else {
             joining.forEach(node -> maybeFix(node, nowNs, out));
+        }
+    }
+
+    private void addSource(NodeId node) {
+        sources = Stream.concat(sources.stream(), Stream.of(node)).distinct().toList();
+        for (Peer peer : peers.values()) {
+            if (peer.transfer != null && contents != null) {
+                peer.transfer.offer(new FixTransfer.Source(node, contents));
+            }
         }
     }
 

@@ -9,6 +9,8 @@ import java.util.ArrayList;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.model.SessionId;
 
@@ -68,8 +70,9 @@ final class MoveSealTest {
         assertEquals(1, four.node(4).sectorsInstalled());
     }
 
-    @Test
-    void aLateReplicaReplacesTheOnlySourceWhenThatFallsSilent() {
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aLateReplicaReplacesTheOnlySourceWhenThatFallsSilent(boolean hasSentTimestamps) {
         var three = new TestReplicas(3);
         three.down(2);
         var _ = three.write(three.open(5, ChunkGrant.Mode.WRITE), TestReplicas.FIRST, "a");
@@ -82,8 +85,15 @@ final class MoveSealTest {
         round.start(0, effects);
         queue.removeFirst().run();
         queue.removeFirst().run();
-        three.down(1, 3);
+        three.down(hasSentTimestamps ? new int[] {1} : new int[] {1, 3});
         round.onTick(round.nextDeadlineNs(), effects);
+        three.down(1, 3);
+        if (hasSentTimestamps) {
+            var _ = queue.removeFirst(); // The INSTALL of the source is lost.
+        }
+        while (!queue.isEmpty()) {
+            queue.removeFirst().run();
+        }
         three.down(3);
         assertInstanceOf(SealOutcome.Sealed.class, three.finish(round, outcomes, queue, effects));
         assertEquals(three.node(1).state(), three.node(2).state());

@@ -34,6 +34,9 @@ import org.keelfs.model.InodeId;
  * has been such an absence.
  */
 public final class MountHost implements ClusterMember {
+    /** Only a part of the calls that wait is killed, so this many in a row are a bug. */
+    private static final int PROBES_MAX = 1_000;
+
     /** The log lines with which a mount reports a loss. */
     private static final Pattern LOSS =
             Pattern.compile(
@@ -152,8 +155,8 @@ public final class MountHost implements ClusterMember {
      */
     public void endAbsence() {
         VirtualTime.sleep(NOTICE_NS);
-        while (!tryProbe()) {
-            journal.add(host + " may not be back yet");
+        for (int probes = 1; !tryProbe(); probes++) {
+            journal.check(probes < PROBES_MAX, "no probe of a mount is answered", host::name);
         }
         absences--;
         returnedNs = VirtualTime.now();
