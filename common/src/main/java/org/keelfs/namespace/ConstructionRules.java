@@ -36,6 +36,7 @@ public final class ConstructionRules {
                     : null;
         }
         return made.attributes().isRegular()
+                        && create.builds()
                         && !create.unnamed()
                         && isBuiltBy(directory, origin.session())
                 ? directory.mark()

@@ -32,7 +32,8 @@ import org.keelfs.schema.XattrRow;
  * @param open whether the reply carries a write lease; the command itself does not use this
  * @param inode number of the new inode, from the session's pool, or 0 to let the server allocate
  *     one
- * @param builds whether a new directory is under construction by the session
+ * @param builds whether a new directory is under construction by the session, or a new file shares
+ *     the construction of its directory
  */
 public record CreateCommand(
         InodeId parent,
@@ -61,7 +62,7 @@ public record CreateCommand(
     /** The limit in a private volume, which leaves space for a nonce and a tag. */
     public static final int ENCRYPTED_TARGET_BYTES_MAX = TARGET_BYTES_MAX + 64;
 
-    /** A command that marks no directory as under construction. */
+    /** A command that marks nothing as under construction. */
     public CreateCommand(
             InodeId parent,
             Name name,
@@ -78,6 +79,11 @@ public record CreateCommand(
     /** An inode with this mode, without a target, and with the device number 0. */
     public static CreateCommand of(InodeId parent, Name name, int mode) {
         return new CreateCommand(parent, name, mode, 0, 0, InodeRow.NO_TARGET, false, false, 0);
+    }
+
+    /** Whether the command puts a new directory under construction. */
+    public boolean buildsDirectory() {
+        return builds && (mode & ~Modes.ALL) == FileType.DIRECTORY.modeBits();
     }
 
     /** Returns a copy with this number for the new inode. */

@@ -38,6 +38,12 @@ public interface FuseMount extends AutoCloseable {
         start(fileSystem, (_, _, _) -> new byte[0]);
     }
 
+    /**
+     * Returns why the kernel does not tell this mount of sync(2) and umount(2), or an empty string
+     * if it does. Known before the first request arrives. Never waits.
+     */
+    String obstacleToSync();
+
     /** Whether requests can still come. */
     boolean isMounted();
 

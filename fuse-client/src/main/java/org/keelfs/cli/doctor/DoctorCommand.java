@@ -70,7 +70,7 @@ public final class DoctorCommand implements Callable<Integer> {
 
     private final List<Diagnostic> found = new ArrayList<>();
     private final List<Credential> credentials = new ArrayList<>();
-    private final List<TimedProbe<Diagnostic>> spaces = new ArrayList<>();
+    private final List<TimedProbe<Diagnostic>> probes = new ArrayList<>();
 
     @Override
     public Integer call() throws Exception {
@@ -92,14 +92,17 @@ public final class DoctorCommand implements Callable<Integer> {
             readLogin(login);
         }
         if (roles.containsValue(Role.CLIENT) || fresh) {
-            spaces.add(HostChecks.space("client", HostChecks.existingAncestor(paths.data()), 0));
+            probes.add(HostChecks.space("client", HostChecks.existingAncestor(paths.data()), 0));
         }
         roles.forEach((name, role) -> read(name, role, paths.config(name)));
-        for (Path disk : disks) {
-            spaces.add(HostChecks.newDisk(disk.toAbsolutePath()));
+        if (dir == null) {
+            probes.addAll(HostChecks.syncModes());
         }
-        for (TimedProbe<Diagnostic> space : spaces) {
-            found.add(space.await());
+        for (Path disk : disks) {
+            probes.add(HostChecks.newDisk(disk.toAbsolutePath()));
+        }
+        for (TimedProbe<Diagnostic> probe : probes) {
+            found.add(probe.await());
         }
         if (invitation != null) {
             found.addAll(ClusterChecks.beforeJoining(invitation));
@@ -140,7 +143,7 @@ public final class DoctorCommand implements Callable<Integer> {
     }
 
     private void readLogin(LoginFiles login) {
-        spaces.add(HostChecks.space("login", login.directory(), 0));
+        probes.add(HostChecks.space("login", login.directory(), 0));
         try {
             credentials.add(Credential.of(login));
         } catch (ConfigException | NumberFormatException _) {
@@ -165,7 +168,7 @@ public final class DoctorCommand implements Callable<Integer> {
             String store = settings.get("data-dir");
             if (store != null) {
                 long reserveBytes = HostChecks.reserveBytes(role, settings);
-                spaces.add(HostChecks.space(name, Path.of(store), reserveBytes));
+                probes.add(HostChecks.space(name, Path.of(store), reserveBytes));
             }
         } catch (ConfigException e) {
             found.add(Diagnostic.failed(check, String.valueOf(e.getMessage()), "Correct " + file));

@@ -4,13 +4,19 @@ import java.io.IOException;
 import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import org.keelfs.base.Printable;
+import org.keelfs.cli.host.MountTable;
+import org.keelfs.client.activity.MountInspector;
 import org.keelfs.config.ConfigFile;
 import org.keelfs.config.Setting;
 import org.keelfs.fuse.kernel.FuseSupport;
 import org.keelfs.fuse.kernel.MountException;
+import org.keelfs.fuse.kernel.MountQuestions;
 import org.keelfs.report.ClusterHealth;
 import org.keelfs.report.Units;
 import org.keelfs.security.tls.Role;
@@ -60,6 +66,26 @@ final class HostChecks {
                         linux + " cannot cache the names of a mount, so path lookups are slower",
                         "Upgrade to Linux 6.2 or later")
                 : Diagnostic.ok("kernel", linux);
+    }
+
+    /** Starts to ask each mount when it stores its changes. */
+    static List<TimedProbe<Diagnostic>> syncModes() throws IOException {
+        var probes = new ArrayList<TimedProbe<Diagnostic>>();
+        for (Path point : MountTable.points()) {
+            String check = "sync " + Printable.of(point.toString());
+            probes.add(
+                    new TimedProbe<>(
+                            () ->
+                                    Diagnostic.ok(
+                                            check,
+                                            Printable.of(
+                                                    MountQuestions.ask(
+                                                            point, MountInspector.SYNC_MODE))),
+                            _ ->
+                                    Diagnostic.skipped(
+                                            check, "the mount does not tell this user its mode")));
+        }
+        return probes;
     }
 
     /**

@@ -53,7 +53,7 @@ public final class MountTable {
     }
 
     /** The mount points of all Keelfs mounts. */
-    static List<Path> points() throws IOException {
+    public static List<Path> points() throws IOException {
         List<String> mountinfo = mountinfo(SELF);
         return mountinfo.stream()
                 .filter(line -> line.contains(".keelfs "))
@@ -262,7 +262,7 @@ public final class MountTable {
     }
 
     /**
-     * Returns whether this file system type belongs to Keelfs. A mount with the option syncfs has
+     * Returns whether this file system type belongs to Keelfs. A mount that is told of sync(2) has
      * the type {@code fuseblk.keelfs}.
      */
     public static boolean isKeelfs(String type) {

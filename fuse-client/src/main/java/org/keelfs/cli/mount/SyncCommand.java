@@ -18,7 +18,7 @@ import picocli.CommandLine.Parameters;
         footer = "%nExample: keelfs sync /mnt/keelfs",
         description = {
             "Flushes all changes of a mount.",
-            "sync(1) does this only on a mount with the option syncfs.",
+            "Unlike sync(1), it reaches every kind of mount, and so also stores the files that are open.",
             "Exits with code 3 if changes are refused, or were lost since the last sync."
         })
 public final class SyncCommand implements Callable<Integer> {

@@ -6,6 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -222,11 +223,20 @@ public final class UmountCommand implements Callable<Integer> {
             command.add(root ? "-l" : "-z");
         }
         command.addAll(List.of("--", mountPoint.toString()));
+        MountPoint.Mounted mounted = MountPoint.mountedOn(mountPoint);
         Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
-        if (!process.waitFor(COMMAND_TIMEOUT_S, TimeUnit.SECONDS)) {
-            process.destroyForcibly();
-            throw new CliException(
-                    ExitCode.FAILURE, "no end after " + COMMAND_TIMEOUT_S + " s: " + command);
+        long deadlineNs = System.nanoTime() + TimeUnit.SECONDS.toNanos(COMMAND_TIMEOUT_S);
+        while (!process.waitFor(Poll.INTERVAL)) {
+            // For the type fuseblk, umount(2) would now wait through an outage.
+            if (!Objects.equals(mounted, MountPoint.mountedOn(mountPoint))) {
+                process.destroyForcibly();
+                return;
+            }
+            if (System.nanoTime() - deadlineNs > 0) {
+                process.destroyForcibly();
+                throw new CliException(
+                        ExitCode.FAILURE, "no end after " + COMMAND_TIMEOUT_S + " s: " + command);
+            }
         }
         if (process.exitValue() != 0) {
             String said =

@@ -17,8 +17,17 @@ public interface Inspector {
     byte[] answer(Name question, int uid, int thread);
 
     /**
-     * Implements syncfs(2): blocks until all changes of the mount are durable. Throws {@code
-     * FsException} if some could not be stored.
+     * Implements sync(2) and syncfs(2): blocks until all changes of the mount are durable. Throws
+     * {@code FsException} if some could not be stored.
+     *
+     * @param getsErrors whether the caller can be told of earlier losses
      */
-    default void syncFileSystem() {}
+    default void syncFileSystem(boolean getsErrors) {}
+
+    /**
+     * Implements umount(2): blocks until all changes are durable, or are kept on this host.
+     *
+     * @param isPatient whether to wait through an outage, for a caller that can be killed
+     */
+    default void onUnmount(boolean isPatient) {}
 }

@@ -59,6 +59,9 @@ public final class MountInspector implements Inspector {
      */
     public static final String SYNC = "system.keelfs.sync";
 
+    /** Asks whether sync(2) or close(2) stores the changes. The answer is a phrase for people. */
+    public static final String SYNC_MODE = SYNC + ".mode";
+
     /** Extended attribute with the fingerprint of the cluster's certificate authority, in ASCII. */
     public static final String CLUSTER = "system.keelfs.cluster";
 
@@ -191,6 +194,7 @@ public final class MountInspector implements Inspector {
     public static boolean isQuestion(Name attribute, boolean isOfRoot) {
         String text = attribute.toString();
         return text.equals(SYNC)
+                || text.equals(SYNC_MODE)
                 || text.equals(CLUSTER)
                 || (isOfRoot
                         && (text.equals(WAITS)

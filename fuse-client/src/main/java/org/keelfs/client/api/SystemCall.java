@@ -69,6 +69,9 @@ public record SystemCall(String registers) {
     private static final int OPEN_BY_HANDLE_AT = IS_X86 ? 304 : 265;
     private static final int PWRITEV2 = IS_X86 ? 328 : 287;
     private static final int LSEEK = IS_X86 ? 8 : 62;
+    private static final int SYNCFS = IS_X86 ? 306 : 267;
+    private static final int UMOUNT2 = IS_X86 ? 166 : 39;
+    private static final int MNT_DETACH = 2;
 
     /** read, pread64, readv, preadv and preadv2. */
     private static final Set<Integer> READS =
@@ -141,6 +144,21 @@ public record SystemCall(String registers) {
                 registers.split(" ", FIELDS)[1 + index].substring("0x".length()), 16);
     }
 
+    /** Whether the number of the call is known. */
+    public boolean isKnown() {
+        return number() >= 0;
+    }
+
+    /** False for sync(2) and for a remount, which ignore errors. */
+    public boolean mayBeSyncfs() {
+        return !isKnown() || number() == SYNCFS;
+    }
+
+    /** Whether this is umount2(2) without MNT_DETACH. */
+    public boolean isWaitingUnmount() {
+        return number() == UMOUNT2 && (argument(1) & MNT_DETACH) == 0;
+    }
+
     /** Whether this is lseek(2). */
     public boolean isSeek() {
         return number() == LSEEK;
@@ -173,7 +191,7 @@ public record SystemCall(String registers) {
 
     /** Whether the call is known, and does not name its file by a handle as NFS servers do. */
     public boolean isOrdinary() {
-        return number() >= 0 && number() != OPEN_BY_HANDLE_AT;
+        return isKnown() && number() != OPEN_BY_HANDLE_AT;
     }
 
     /** Whether a thread has exited, or is known to be asleep outside this call. Never waits. */

@@ -67,10 +67,25 @@ public final class DirectoryDelegation {
      * @return false if the server must decide the command
      */
     public boolean beforeChange(Call call, InodeId one, InodeId other) {
-        synchronized (this) {
-            removalsByThread.remove(call.pid());
-        }
-        return mayQueue(call, one) && mayQueue(call, other) && prepare(call, one, other);
+        endStreak(call);
+        return !needsClose(call)
+                && mayQueue(call, one)
+                && mayQueue(call, other)
+                && prepare(call, one, other);
+    }
+
+    /** Like {@link #beforeChange}, for a new file that the caller opens for writing. */
+    public boolean beforeNewFile(Call call, InodeId directory) {
+        endStreak(call);
+        return mayQueue(call, directory) && prepare(call, directory, directory);
+    }
+
+    private synchronized void endStreak(Call call) {
+        removalsByThread.remove(call.pid());
+    }
+
+    private boolean needsClose(Call call) {
+        return names.reliesOnClose() && !call.job().equals(Job.NONE);
     }
 
     /**
@@ -79,6 +94,9 @@ public final class DirectoryDelegation {
      * @param mayBeJournal whether the removal may be what commits a transaction
      */
     public boolean beforeRemoval(Call call, InodeId directory, boolean mayBeJournal) {
+        if (needsClose(call)) {
+            return false;
+        }
         if (mayQueue(call, directory)
                 || (call.job().canBeStopped() && isRemovingMany(call) && !mayBeJournal)) {
             return prepare(call, directory, directory);

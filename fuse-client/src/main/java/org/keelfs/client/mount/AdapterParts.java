@@ -1,6 +1,7 @@
 package org.keelfs.client.mount;
 
 import java.util.List;
+import java.util.function.BooleanSupplier;
 import org.keelfs.client.activity.Activity;
 import org.keelfs.client.job.Jobs;
 import org.keelfs.client.lease.KernelCache;
@@ -16,13 +17,24 @@ import org.keelfs.client.restart.MountRecord;
  * @param isSuccessor whether the client is going to take over an existing mount. It then starts
  *     with a trial session, which shows that its settings and keys work. {@link SessionTakeover}
  *     later replaces that session.
+ * @param hearsSync whether the client is told when everything has to be stored, as by sync(2)
  */
 public record AdapterParts(
-        Activity activity, KernelCache kernel, Jobs jobs, MountRecord record, boolean isSuccessor) {
+        Activity activity,
+        KernelCache kernel,
+        Jobs jobs,
+        MountRecord record,
+        boolean isSuccessor,
+        BooleanSupplier hearsSync) {
 
     /** For a client that serves no kernel. */
     static AdapterParts none() {
         return new AdapterParts(
-                new Activity(List::of), KernelCache.NONE, Jobs.none(), MountRecord.NONE, false);
+                new Activity(List::of),
+                KernelCache.NONE,
+                Jobs.none(),
+                MountRecord.NONE,
+                false,
+                () -> true);
     }
 }

@@ -12,6 +12,7 @@ import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -49,7 +50,6 @@ import org.keelfs.client.permissions.ReadOnlySnapshots;
 import org.keelfs.client.quorum.ChunkIo;
 import org.keelfs.client.quorum.NodeConnections;
 import org.keelfs.client.quorum.QuorumConfig;
-import org.keelfs.client.restart.MountRecord;
 import org.keelfs.client.restart.Receipts;
 import org.keelfs.client.vfs.Vfs;
 import org.keelfs.client.vfs.VfsOptions;
@@ -198,7 +198,7 @@ public final class ClientStack implements AutoCloseable {
         VolumeKeys keys = keeper.keys();
         this.cache = new MetadataCache(config.inodesMax(), DIRECTORIES_MAX, adapter.record());
         this.plainNames = new PlainNames(keys, cache);
-        NamespaceWriter names = newWriter(timeoutMs, adapter.record());
+        NamespaceWriter names = newWriter(timeoutMs, adapter);
         var quorum = QuorumConfig.of(session.volume().getChunkBytes(), timeoutMs);
         this.nodes = ClientNetwork.nodes(transport, quorum, config);
         closers.push(nodes.missed()::awaitSettled);
@@ -232,9 +232,16 @@ public final class ClientStack implements AutoCloseable {
         serving = true;
     }
 
-    private NamespaceWriter newWriter(long timeoutMs, MountRecord record) {
+    private NamespaceWriter newWriter(long timeoutMs, AdapterParts adapter) {
         return new NamespaceWriter(
-                session, leases, cache, Clock.SYSTEM, !config.syncNamespace(), timeoutMs, record);
+                session,
+                leases,
+                cache,
+                Clock.SYSTEM,
+                !config.syncNamespace(),
+                timeoutMs,
+                adapter.record(),
+                () -> !adapter.hearsSync().getAsBoolean() && config.storesAtClose(false));
     }
 
     private Vfs newVfs(NamespaceWriter names, AdapterParts adapter) {
@@ -242,7 +249,10 @@ public final class ClientStack implements AutoCloseable {
         closers.addLast(notifier::shutdownNow);
         var options =
                 new VfsOptions(
-                        config.atimePolicy(), config.syncClose(), adapter.jobs(), adapter.record());
+                        config.atimePolicy(),
+                        () -> config.storesAtClose(adapter.hearsSync().getAsBoolean()),
+                        adapter.jobs(),
+                        adapter.record());
         return new Vfs(
                 session,
                 leases,
@@ -706,18 +716,28 @@ public final class ClientStack implements AutoCloseable {
      * everything is durable. Gives up after {@value #STUCK_S} s without progress.
      */
     public List<String> flush() {
+        return flush(() -> false);
+    }
+
+    /** Like {@link #flush()}, but does not give up while a caller still wants to wait. */
+    List<String> flush(BooleanSupplier isAwaited) {
         var done = blocking.submit(() -> vfs.finalFlush().flushAll());
         int last = -1;
         int still = 0;
-        while (!done.isDone() && still < STUCK_S && !session.isRefused()) {
+        while (!done.isDone()
+                && (still < STUCK_S || isAwaited.getAsBoolean())
+                && !session.isRefused()) {
             if (endsWithinASecond(done)) {
                 break;
             }
             int dirty = vfs.finalFlush().unsaved().size();
             still = dirty == last && !transport.progress().isUnderWay() ? still + 1 : 0;
             last = dirty;
-            LOG.info(
-                    "Unmounting: {} still to be written", Plural.of(dirty, "file is", "files are"));
+            if (still < STUCK_S) {
+                LOG.info(
+                        "Unmounting: {} still to be written",
+                        Plural.of(dirty, "file is", "files are"));
+            }
         }
         return unsaved();
     }

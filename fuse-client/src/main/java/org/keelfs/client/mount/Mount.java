@@ -1,9 +1,11 @@
 package org.keelfs.client.mount;
 
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
@@ -86,7 +88,12 @@ public final class Mount {
     private final Restarts restarts;
     private final CountDownLatch ended = new CountDownLatch(1);
 
+    private final CompletableFuture<@Nullable Void> unmounted = new CompletableFuture<>();
     private volatile int exitCode = CLEAN;
+    private volatile boolean isSignalled;
+
+    /** Whether umount(2) waits for the last flush, however long that takes. */
+    private volatile boolean isAwaited;
 
     /** Opens the volume. */
     Mount(
@@ -104,7 +111,14 @@ public final class Mount {
         this.subtree = new Subtree(config.path());
         KernelCache kernel = new RootedKernelCache(adapter.cache(), subtree::nodeid);
         this.jobs = new Jobs(new LinuxProcessTable(), dir.toString(), record);
-        var parts = new AdapterParts(adapter.activity(), kernel, jobs, record, isSuccessor);
+        var parts =
+                new AdapterParts(
+                        adapter.activity(),
+                        kernel,
+                        jobs,
+                        record,
+                        isSuccessor,
+                        () -> adapter.obstacleToSync().isEmpty());
         this.stack = ClientStack.open(config, ClientKind.DAEMON, dir.toString(), parts);
         this.lostAndFound = new LostAndFound(stack, kernel, config.stateDir());
         this.spools = new SpoolRestorer(config, dir, stack, lostAndFound);
@@ -235,6 +249,11 @@ public final class Mount {
 
     private void start(FileSystem files, boolean isExported) {
         adapter.start(forKernel(files, isExported), new Questions());
+        LOG.info("The mount at {} {}", dir, syncMode());
+    }
+
+    private String syncMode() {
+        return config.describeSyncMode(adapter.obstacleToSync());
     }
 
     /** Waits until the file system is unmounted, saves everything, and returns the exit code. */
@@ -248,9 +267,8 @@ public final class Mount {
             }
             // SIGHUP only opens the log again. CertificateRenewer renews the certificate.
             DaemonProcess.onHangUp(() -> {});
-            while (!adapter.awaitEnd(POLL)) {
-                // The mount's own threads serve the requests.
-            }
+            Thread.ofPlatform().daemon().name("keelfs-end").start(this::awaitDisconnection);
+            var _ = unmounted.join();
             onStopping();
             LOG.info("Unmounted {}", dir);
             spools.stop();
@@ -264,6 +282,13 @@ public final class Mount {
         } finally {
             ended.countDown();
         }
+    }
+
+    private void awaitDisconnection() {
+        while (!adapter.awaitEnd(POLL)) {
+            // The mount's own threads serve the requests.
+        }
+        unmounted.complete(null);
     }
 
     private void onStopping() {
@@ -340,6 +365,9 @@ public final class Mount {
             if (text.equals(MountInspector.RESTART_STATE)) {
                 return stack.inspector().toJson(restarts.state());
             }
+            if (text.equals(MountInspector.SYNC_MODE)) {
+                return syncMode().getBytes(StandardCharsets.UTF_8);
+            }
             if (text.equals(MountInspector.CLUSTER)) {
                 // The requesting command is about to use the path in /proc/mounts.
                 subtree.requireUnmoved(stack.fileSystem());
@@ -356,13 +384,33 @@ public final class Mount {
         }
 
         @Override
-        public void syncFileSystem() {
-            stack.vfs().finalFlush().syncAndReport(false);
+        public void syncFileSystem(boolean getsErrors) {
+            if (getsErrors) {
+                stack.vfs().finalFlush().syncAndReport(false);
+            } else {
+                stack.vfs().finalFlush().syncWithoutReport();
+            }
+        }
+
+        @Override
+        public void onUnmount(boolean isPatient) {
+            if (isSignalled) {
+                return; // It is this process that unmounts.
+            }
+            isAwaited = isPatient;
+            unmounted.complete(null);
+            try {
+                ended.await();
+            } catch (InterruptedException _) {
+                // The caller was killed, and the flush continues without it.
+            } finally {
+                isAwaited = false;
+            }
         }
     }
 
     private int finish() {
-        if (!stack.flush().isEmpty()) {
+        if (!stack.flush(() -> isAwaited && !isSignalled).isEmpty()) {
             return keepUnsaved();
         }
         lostAndFound.awaitKept();
@@ -415,10 +463,12 @@ public final class Mount {
      */
     void stop(long signalNs) {
         long deadlineNs = signalNs + STOP_MAX.toNanos();
+        isSignalled = true;
         onStopping();
         try {
             // umount(2) waits for mapped pages, which may in turn wait for unresponsive servers.
             if (adapter.isMounted()
+                    && !unmounted.isDone()
                     && !Thread.ofPlatform().daemon().start(this::unmount).join(UNMOUNT_MAX)) {
                 stack.vfs().finalFlush().giveUpMappedPages();
                 adapter.abort();

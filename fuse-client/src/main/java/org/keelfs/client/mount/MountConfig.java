@@ -147,14 +147,18 @@ public record MountConfig(
                                         + " handled locally under a lease or a directory delegation",
                         value = "false")
                 boolean syncNamespace,
-        @Setting(doc = "close(2) flushes a modified file and reports write errors", value = "false")
-                boolean syncClose,
         @Setting(
                         doc =
-                                "sync(2) and syncfs(2) flush all changes; needs root and a"
-                                        + " loop device, and gives the mount the type fuseblk",
-                        value = "false")
-                boolean syncfs,
+                                "close(2) stores a modified file and reports write errors; auto: if sync(2) does not reach the mount",
+                        value = "auto",
+                        oneOf = {"auto", "on", "off"})
+                String syncClose,
+        @Setting(
+                        doc =
+                                "sync(2) and umount(2) store all changes; needs root, Linux 6.18 and a loop device, and gives the mount the type fuseblk; auto: where possible",
+                        value = "auto",
+                        oneOf = {"auto", "on", "off"})
+                String syncfs,
         @Setting(
                         doc =
                                 "A new process takes over the mount after a crash and for `keelfs mount --restart`; needs Linux 6.9",
@@ -219,7 +223,29 @@ public record MountConfig(
                 locks,
                 List.of(stateDir.toAbsolutePath()),
                 true,
-                syncfs);
+                MountOptions.Syncfs.valueOf(syncfs.toUpperCase(Locale.ROOT)));
+    }
+
+    /** Whether close(2) stores a file, on a mount that is told of sync(2) or on one that is not. */
+    boolean storesAtClose(boolean hearsSync) {
+        return syncClose.equals("auto") ? !hearsSync : syncClose.equals("on");
+    }
+
+    /**
+     * Says when a mount stores its changes.
+     *
+     * @param obstacle why sync(2) does not reach it, or an empty string
+     */
+    String describeSyncMode(String obstacle) {
+        if (obstacle.isEmpty()) {
+            return "stores all changes at sync(2) and umount(2)"
+                    + (storesAtClose(true) ? ", and each file at close(2)" : "");
+        }
+        return (storesAtClose(false)
+                        ? "stores each file at close(2)"
+                        : "stores nothing at sync(2) or close(2), as sync_close=false asks")
+                + "; sync(2) does not reach it, because "
+                + obstacle;
     }
 
     /** The options of mount(8) that are on. */

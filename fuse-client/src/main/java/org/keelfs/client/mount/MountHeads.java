@@ -71,7 +71,7 @@ final class MountHeads {
         settings.put("allow-other", Boolean.toString(config.allowOther()));
         settings.put("acl", Boolean.toString(config.acl()));
         settings.put("locks", Boolean.toString(config.locks()));
-        settings.put("syncfs", Boolean.toString(config.syncfs()));
+
         settings.put("restart", Boolean.toString(config.restart()));
         settings.put("state-dir", config.stateDir().toAbsolutePath().toString());
         settings.put(
@@ -89,6 +89,10 @@ final class MountHeads {
 
     /** Throws EINVAL if a setting has changed that only a new mount can change. */
     static void requireSameSettings(MountHead head, MountConfig config) throws IOException {
+        FsException.require(
+                !config.syncfs().equals(head.getType().startsWith("fuseblk") ? "off" : "on"),
+                Errno.EINVAL,
+                "syncfs has changed to %s, which needs a new mount".formatted(config.syncfs()));
         fixedSettings(config)
                 .forEach(
                         (name, now) -> {

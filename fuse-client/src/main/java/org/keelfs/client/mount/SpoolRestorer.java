@@ -230,7 +230,8 @@ final class SpoolRestorer {
                         KernelCache.NONE,
                         new Jobs(ProcessTable.NONE, "", image.record),
                         image.record,
-                        true);
+                        true,
+                        () -> true);
         ClientStack client =
                 ClientStack.open(config, ClientKind.DAEMON, mountPoint.toString(), adapter);
         Facts facts;

@@ -126,9 +126,9 @@ public final class Constructions {
         }
         if (command instanceof CreateCommand create) {
             Attributes made = outcome.inodeOrThrow();
-            if (create.builds()) {
+            if (create.buildsDirectory()) {
                 sites.put(made.inode(), new Site(made.inode(), site));
-            } else if (made.isRegular()) {
+            } else if (made.isRegular() && create.builds()) {
                 add(made.inode(), site);
             }
         } else if (command instanceof RenameCommand rename

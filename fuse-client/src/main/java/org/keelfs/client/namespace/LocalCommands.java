@@ -136,7 +136,8 @@ final class LocalCommands {
         session = view.session();
         if (created != null) {
             recordPool();
-            if (commands.getLast().command() instanceof CreateCommand create && create.builds()) {
+            if (commands.getLast().command() instanceof CreateCommand create
+                    && create.buildsDirectory()) {
                 record.add(new Fact.Building(created));
             }
         }

@@ -6,10 +6,12 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.IntFunction;
 import java.util.function.Predicate;
@@ -50,6 +52,7 @@ import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.LinkCommand;
 import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.PinCommand;
+import org.keelfs.namespace.SetAttributesCommand;
 import org.keelfs.namespace.SetXattrCommand;
 import org.keelfs.schema.InodePool;
 import org.keelfs.schema.SessionRow;
@@ -102,6 +105,13 @@ public final class NamespaceWriter {
     private final MountRecord record;
 
     private final RecordedQueue recorded;
+    private final BooleanSupplier reliesOnClose;
+
+    /**
+     * If the mount {@link #reliesOnClose}, the files whose creation was queued since the last
+     * {@link #sync} began. Each is open, and its close(2) will send the queue.
+     */
+    private final Set<InodeId> newFiles = ConcurrentHashMap.newKeySet();
 
     /** The batch that the previous process had in flight, until the sender takes it. */
     private @Nullable Next resent;
@@ -133,6 +143,7 @@ public final class NamespaceWriter {
      * @param enabled if false, every command waits for the server (setting sync_namespace)
      * @param timeoutMs time limit of an operation, which then fails with EIO
      * @param record keeps the commands without a reply, so that a successor can send them again
+     * @param reliesOnClose see {@link #reliesOnClose}
      */
     public NamespaceWriter(
             MetadataSession session,
@@ -141,8 +152,10 @@ public final class NamespaceWriter {
             Clock clock,
             boolean enabled,
             long timeoutMs,
-            MountRecord record) {
+            MountRecord record,
+            BooleanSupplier reliesOnClose) {
         this.record = record;
+        this.reliesOnClose = reliesOnClose;
         this.session = session;
         this.clock = clock;
         this.leases = leases;
@@ -223,6 +236,15 @@ public final class NamespaceWriter {
         return enabled;
     }
 
+    /**
+     * Returns whether sync(2) does not reach this mount. A job may then queue only what a close(2)
+     * is going to send: the creation of a file that it opens for writing, and the attributes of
+     * that file.
+     */
+    public boolean reliesOnClose() {
+        return reliesOnClose.getAsBoolean();
+    }
+
     /** The numbers of the next inodes that this mount creates itself, {@code count} at most. */
     public synchronized List<InodeId> nextInodes(int count) {
         InodePool pool = enabled ? local.session().pool() : InodePool.EMPTY;
@@ -266,8 +288,7 @@ public final class NamespaceWriter {
         idle = false;
         try {
             synchronized (constructions) {
-                boolean isAdmitted =
-                        job.equals(Job.NONE) || constructions.admits(commands.getLast().command());
+                boolean isAdmitted = job.equals(Job.NONE) || admits(commands.getLast().command());
                 return queue.isFull() || !isAdmitted || !arePermitted(commands)
                         ? null
                         : runLocally(job, commands, use);
@@ -275,6 +296,17 @@ public final class NamespaceWriter {
         } finally {
             idle = queue.isEmpty();
         }
+    }
+
+    private boolean admits(NamespaceCommand<?> command) {
+        return constructions.admits(command)
+                && (!reliesOnClose()
+                        || switch (command) {
+                            case CreateCommand _ -> true;
+                            case SetAttributesCommand set -> newFiles.contains(set.inode());
+                            case SetXattrCommand set -> newFiles.contains(set.inode());
+                            default -> false;
+                        });
     }
 
     /**
@@ -307,6 +339,9 @@ public final class NamespaceWriter {
         CommandOutcome last = outcomes.getLast().orThrow();
         if (commands.getLast().command() instanceof CreateCommand) {
             leases.onMade(last.inodeOrThrow().inode(), use);
+            if (job.canBeStopped() && reliesOnClose()) {
+                newFiles.add(last.inodeOrThrow().inode());
+            }
         }
         constructions.onQueued(commands.getLast().command(), last);
         wakeSender();
@@ -540,6 +575,7 @@ public final class NamespaceWriter {
      * is lost in the meantime.
      */
     public void sync() {
+        newFiles.clear();
         if (idle) {
             return;
         }

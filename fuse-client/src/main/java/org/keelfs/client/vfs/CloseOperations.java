@@ -1,5 +1,6 @@
 package org.keelfs.client.vfs;
 
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -30,7 +31,7 @@ final class CloseOperations {
     private final ClosedFiles closed;
     private final WriteBacks writeBacks;
     private final NamespaceWriter writer;
-    private final boolean waits;
+    private final BooleanSupplier waits;
 
     /**
      * @param waits {@link VfsOptions#syncClose}
@@ -41,7 +42,7 @@ final class CloseOperations {
             UnlinkGrace kept,
             FreeSpace freeSpace,
             WriteBacks writeBacks,
-            boolean waits) {
+            BooleanSupplier waits) {
         this.closed = parts.closed();
         this.writeBacks = writeBacks;
         this.writer = parts.writer();
@@ -56,7 +57,7 @@ final class CloseOperations {
 
     /**
      * Handles close(2) by reporting lost writes and a write-back that is currently failing. Waits
-     * for write-back only if space is short or the option sync_close is set. The errors remain for
+     * for write-back only if space is short or the mount stores at close(2). The errors remain for
      * fsync(2) to report, because a child process closes its inherited descriptors when it exits
      * and ignores the result.
      */
@@ -65,7 +66,7 @@ final class CloseOperations {
         if (open == null || !open.isWritable()) {
             return;
         }
-        if (waits) {
+        if (waits.getAsBoolean()) {
             call.beforeWait(WaitRank.SERVER);
             data.flush(inode);
             try (FileState state = access.lock(call, inode)) {

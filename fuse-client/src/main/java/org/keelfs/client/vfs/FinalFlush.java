@@ -145,14 +145,19 @@ public final class FinalFlush {
      *     the report meant for them
      */
     public void syncAndReport(boolean owner) {
-        closed.endConstructions();
-        storeChanges();
+        syncWithoutReport();
         List<FileState> lost = takeUnreportedStates(owner);
         boolean isForSpace = lost.stream().allMatch(state -> state.errors.after(0) == Errno.ENOSPC);
         FsException.require(
                 lost.isEmpty(),
                 isForSpace ? Errno.ENOSPC : Errno.EIO,
                 "changes of " + Plural.of(lost.size(), "file") + " were lost");
+    }
+
+    /** Handles sync(2), which returns no error, and so leaves losses to be reported later. */
+    public void syncWithoutReport() {
+        closed.endConstructions();
+        storeChanges();
     }
 
     /**

@@ -302,7 +302,7 @@ final class NamespaceOperations {
                     quotas.create(
                             call,
                             parent,
-                            () -> create(call, parent, name, mode, rdev, target, use));
+                            () -> create(call, parent, name, mode, rdev, target, false, use));
             if (made.isDirectory()) {
                 delegation.expectChanges(made.inode());
             }
@@ -311,6 +311,7 @@ final class NamespaceOperations {
     }
 
     /**
+     * @param isForWriting whether the caller opens the new file for writing
      * @param use starts when the lease on the new inode is granted
      */
     private Attributes create(
@@ -320,6 +321,7 @@ final class NamespaceOperations {
             int mode,
             int rdev,
             byte @Nullable [] target,
+            boolean isForWriting,
             AwaitedUse use) {
         checkLength(name);
         byte[] link = target == null ? InodeRow.NO_TARGET : target;
@@ -327,10 +329,11 @@ final class NamespaceOperations {
                 link.length <= CreateCommand.ENCRYPTED_TARGET_BYTES_MAX,
                 Errno.ENAMETOOLONG,
                 "the target of a symlink is too long");
+        // A file that close(2) stores needs no mark, which would hide it after a power failure.
         boolean builds =
                 (mode & ~0xFFF) == FileType.DIRECTORY.modeBits()
-                        && call.job().canBeStopped()
-                        && writer.isEnabled();
+                        ? call.job().canBeStopped() && writer.isEnabled()
+                        : !writer.reliesOnClose();
         IssuedCommand command =
                 writer.issue(
                         call.caller(),
@@ -347,7 +350,9 @@ final class NamespaceOperations {
                                 builds));
         try (CoveredNames.PendingChange entry = covered.beginChange(command.command())) {
             CommandOutcome local = null;
-            if (delegation.beforeChange(call, parent, parent)) {
+            if (isForWriting
+                    ? delegation.beforeNewFile(call, parent)
+                    : delegation.beforeChange(call, parent, parent)) {
                 closed.beforeQueueing(call, null);
                 local = writer.tryLocal(call.job(), List.of(command), use);
             }
@@ -458,7 +463,18 @@ final class NamespaceOperations {
         try (var use = new AwaitedUse()) {
             Attributes attributes =
                     quotas.create(
-                            call, parent, () -> create(call, parent, name, fileMode, 0, null, use));
+                            call,
+                            parent,
+                            () ->
+                                    create(
+                                            call,
+                                            parent,
+                                            name,
+                                            fileMode,
+                                            0,
+                                            null,
+                                            OpenFlags.writes(flags),
+                                            use));
             return new Created(
                     entry(parent, name, attributes), openNew(call, attributes.inode(), flags, use));
         } catch (FsException e) {

@@ -1,5 +1,6 @@
 package org.keelfs.client.vfs;
 
+import java.util.function.BooleanSupplier;
 import org.keelfs.client.api.AtimePolicy;
 import org.keelfs.client.job.Jobs;
 import org.keelfs.client.restart.MountRecord;
@@ -12,4 +13,4 @@ import org.keelfs.client.restart.MountRecord;
  * @param record keeps what a successor of this process needs to know
  */
 public record VfsOptions(
-        AtimePolicy atimePolicy, boolean syncClose, Jobs jobs, MountRecord record) {}
+        AtimePolicy atimePolicy, BooleanSupplier syncClose, Jobs jobs, MountRecord record) {}

@@ -55,10 +55,15 @@ public final class JnrMount extends MountLife {
      * @throws MountException with a message for the user
      */
     public static JnrMount prepare(Path dir, MountOptions options) {
-        if (options.syncfs()) {
+        if (options.syncfs() == MountOptions.Syncfs.ON) {
             throw new MountException("the option syncfs needs adapter=kernel");
         }
         return new JnrMount(MountPoint.checked(dir, options.ownDirectories()), options);
+    }
+
+    @Override
+    public String obstacleToSync() {
+        return "it uses the adapter jnr";
     }
 
     /** Does nothing: the kernel caches nothing of this mount. */

@@ -10,12 +10,14 @@ import org.keelfs.base.FsException;
 import org.keelfs.base.WaitRank;
 import org.keelfs.client.activity.Inspector;
 import org.keelfs.client.activity.MountInspector;
+import org.keelfs.client.activity.Processes;
 import org.keelfs.client.api.AttributeChange;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.Created;
 import org.keelfs.client.api.Entry;
 import org.keelfs.client.api.FileLock;
 import org.keelfs.client.api.FileSystem;
+import org.keelfs.client.api.SystemCall;
 import org.keelfs.client.lease.KernelCache;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.AccessIn;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.BatchForgetIn;
@@ -152,8 +154,8 @@ final class Dispatch {
             case Opcode.SETLK -> setlk(x, callers.plain(x, mayBlock), false);
             case Opcode.SETLKW -> setlk(x, callers.plain(x, mayBlock), true);
             case Opcode.IOCTL -> ioctls.serve(x, callers.withCredentials(x, 0, mayBlock));
-            case Opcode.SYNCFS -> syncfs(callers.plain(x, mayBlock));
-            case Opcode.DESTROY -> 0;
+            case Opcode.SYNCFS -> syncfs(x, callers.plain(x, mayBlock));
+            case Opcode.DESTROY -> destroy(x, callers.plain(x, mayBlock));
             case Opcode.NOTIFY_REPLY -> NO_REPLY;
             // POLL also gets this reply, and the kernel then treats files as always ready.
             default -> throw new FsException(Errno.ENOSYS, "unknown operation");
@@ -500,9 +502,20 @@ final class Dispatch {
         return 0;
     }
 
-    private int syncfs(Call call) {
+    private int syncfs(Exchange x, Call call) {
         call.beforeWait(WaitRank.OTHER_MOUNT);
-        inspector.syncFileSystem();
+        inspector.syncFileSystem(SystemCall.of(x.pid()).mayBeSyncfs());
+        return 0;
+    }
+
+    /** The last copy of a fuseblk mount is gone. The kernel sends no SYNCFS for that. */
+    private int destroy(Exchange x, Call call) {
+        call.beforeWait(WaitRank.OTHER_MOUNT);
+        SystemCall caller = SystemCall.of(x.pid());
+        // Neither a lazy unmount nor the end of a container may wait for the servers.
+        if (caller.isWaitingUnmount() || (!caller.isKnown() && !Processes.isExiting(x.pid()))) {
+            inspector.onUnmount(caller.isKnown());
+        }
         return 0;
     }
 

@@ -63,6 +63,7 @@ public final class KernelMount extends MountLife {
                     Thread.ofPlatform().daemon().name("fuse-watch").factory());
 
     private volatile @Nullable KernelConnection connection;
+    private volatile String obstacleToSync = "it is not mounted";
     private volatile RequestScope scope = RequestScope.NONE;
 
     private KernelMount(Path dir, MountOptions options, int readers, List<Integer> descriptors) {
@@ -144,6 +145,21 @@ public final class KernelMount extends MountLife {
         return activity;
     }
 
+    @Override
+    public String obstacleToSync() {
+        return obstacleToSync;
+    }
+
+    private String findObstacleToSync() {
+        if (connection instanceof KernelConnection known
+                && known.mounted().type().equals(Mounting.BLOCK_TYPE)
+                && !SyncSupport.isKernelTooOld()) {
+            return "";
+        }
+        String obstacle = Mounting.obstacleToSync(dir(), options);
+        return obstacle.isEmpty() ? "it was mounted without a loop device" : obstacle;
+    }
+
     /** Sets the scope in which changes run. Call it before {@link #start}. */
     public void serveIn(RequestScope requests) {
         scope = requests;
@@ -195,6 +211,7 @@ public final class KernelMount extends MountLife {
                         ? inherited.negotiation()
                         : mount(options.within(fileSystem.privileges()));
         onMounted();
+        obstacleToSync = findObstacleToSync();
         requests.retries.continueIn(scope);
         watch(requests::interruptKilled);
         watch(() -> requests.retries.sweep(SystemCall::hasLeft));

@@ -17,6 +17,8 @@ import org.keelfs.base.Errno;
  * thread, so that /proc/mounts shows the volume as the source.
  */
 final class LoopDevice implements AutoCloseable {
+    static final Path CONTROL = Path.of("/dev/loop-control");
+
     // From linux/loop.h, linux/memfd.h and linux/sched.h.
     private static final int LOOP_CTL_GET_FREE = 0x4C82;
     private static final int LOOP_CONFIGURE = 0x4C0A;
@@ -64,7 +66,7 @@ final class LoopDevice implements AutoCloseable {
     }
 
     private Path attach() throws IOException {
-        int control = open("/dev/loop-control");
+        int control = open(CONTROL.toString());
         int empty = owned(Libc.CALLS.memfd_create("keelfs", MFD_CLOEXEC), "memfd_create");
         ByteBuffer config =
                 Device.struct(CONFIG_BYTES)

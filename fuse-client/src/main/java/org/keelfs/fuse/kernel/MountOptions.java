@@ -24,7 +24,7 @@ import org.keelfs.model.VolumeRole;
  * @param ownDirectories directories that this process needs to run (stores, logs): a mount point
  *     may not contain them
  * @param kernelChecks the kernel checks modes and ACLs (default_permissions)
- * @param syncfs mount as fuseblk, the only type to which Linux 7.3 sends SYNCFS
+ * @param syncfs whether to mount as fuseblk ({@link SyncSupport})
  */
 public record MountOptions(
         String source,
@@ -37,7 +37,13 @@ public record MountOptions(
         boolean locks,
         List<Path> ownDirectories,
         boolean kernelChecks,
-        boolean syncfs) {
+        Syncfs syncfs) {
+    /** The values of the setting syncfs. */
+    public enum Syncfs {
+        AUTO,
+        ON,
+        OFF
+    }
 
     /** Largest READ and WRITE, 1 MiB: what the kernel takes without a sysctl (256 pages). */
     public static final int WRITE_BYTES_MAX = 1 << 20;
@@ -74,7 +80,7 @@ public record MountOptions(
                 false,
                 List.of(),
                 true,
-                false);
+                Syncfs.OFF);
     }
 
     /**

@@ -22,8 +22,6 @@ import org.slf4j.LoggerFactory;
 public final class MountPoint {
     private static final Logger LOG = LoggerFactory.getLogger(MountPoint.class);
 
-    private static final Path MOUNTS = Path.of("/proc/self/mountinfo");
-
     /** Maximum number of processes to name in a message. The rest are only counted. */
     private static final int USERS_NAMED_MAX = 5;
 
@@ -190,7 +188,7 @@ public final class MountPoint {
                     Files.readAllLines(Path.of("/proc/self/maps"), StandardCharsets.ISO_8859_1)) {
                 int slash = line.indexOf('/');
                 if (slash >= 0) {
-                    files.add(Path.of(unescape(line.substring(slash))));
+                    files.add(Path.of(ListedMount.unescape(line.substring(slash))));
                 }
             }
         } catch (IOException e) {
@@ -263,41 +261,16 @@ public final class MountPoint {
     }
 
     private static @Nullable Mounted topmostOn(Path dir) {
-        Mounted found = null;
         try {
-            for (String line : Files.readAllLines(MOUNTS, StandardCharsets.ISO_8859_1)) {
-                String[] fields = line.split(" ");
-                if (fields.length < 10 || !unescape(fields[4]).equals(dir.toString())) {
-                    continue;
-                }
-                // Optional fields end with "-". Then come type and source.
-                int dash = 6;
-                while (dash < fields.length - 2 && !fields[dash].equals("-")) {
-                    dash++;
-                }
-                found = new Mounted(fields[2], fields[dash + 1], unescape(fields[dash + 2]));
-            }
+            return ListedMount.of("self").reversed().stream()
+                    .filter(mount -> mount.point().equals(dir.toString()))
+                    .map(ListedMount::mounted)
+                    .findFirst()
+                    .orElse(null);
         } catch (IOException e) {
-            LOG.warn("cannot read {}: {}", MOUNTS, e.getMessage());
+            LOG.warn("cannot read the list of mounts: {}", e.getMessage());
+            return null;
         }
-        return found;
-    }
-
-    /**
-     * mountinfo writes space, tab, newline and backslash as three octal digits. Names are UTF-8.
-     */
-    private static String unescape(String field) {
-        byte[] in = field.getBytes(StandardCharsets.ISO_8859_1);
-        var out = new java.io.ByteArrayOutputStream(in.length);
-        for (int i = 0; i < in.length; i++) {
-            if (in[i] == '\\' && i + 3 < in.length) {
-                out.write(((in[i + 1] - '0') * 8 + in[i + 2] - '0') * 8 + in[i + 3] - '0');
-                i += 3;
-            } else {
-                out.write(in[i]);
-            }
-        }
-        return out.toString(StandardCharsets.UTF_8);
     }
 
     /**

@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
+import org.keelfs.fuse.kernel.MountOptions.Syncfs;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -20,7 +21,7 @@ final class Mounting {
     private static final Logger LOG = LoggerFactory.getLogger(Mounting.class);
 
     private static final String TYPE = "fuse.keelfs";
-    private static final String BLOCK_TYPE = "fuseblk.keelfs";
+    static final String BLOCK_TYPE = "fuseblk.keelfs";
 
     /** MINORBITS of linux/kdev_t.h. */
     private static final int MINOR_BITS = 20;
@@ -49,7 +50,7 @@ final class Mounting {
      */
     static Device mount(Path dir, MountOptions options) {
         if (!isRoot()) {
-            if (options.syncfs()) {
+            if (options.syncfs() == Syncfs.ON) {
                 throw new MountException(
                         "the option syncfs needs root; `keelfs sync DIR` works without it");
             }
@@ -101,9 +102,30 @@ final class Mounting {
     }
 
     private static Device mountAsRoot(Path dir, MountOptions options) {
-        if (!options.syncfs()) {
-            return mountAsRoot(dir, options, TYPE);
+        if (options.syncfs() == Syncfs.ON) {
+            return mountOnLoopDevice(dir, options);
         }
+        if (obstacleToSync(dir, options).isEmpty()) {
+            try {
+                return mountOnLoopDevice(dir, options);
+            } catch (MountException e) {
+                LOG.info("Mounting without a loop device: {}", e.getMessage());
+            }
+        }
+        return mountAsRoot(dir, options, TYPE);
+    }
+
+    /** Why a mount with these options does not try the type fuseblk; empty if it does. */
+    static String obstacleToSync(Path dir, MountOptions options) {
+        if (options.syncfs() == Syncfs.OFF) {
+            return "it was mounted with the setting syncfs=false";
+        }
+        return options.flags().contains(MountFlag.RO)
+                ? "it was mounted read-only"
+                : SyncSupport.obstacle(dir);
+    }
+
+    private static Device mountOnLoopDevice(Path dir, MountOptions options) {
         try (var _ = new LoopDevice(options.source())) {
             return mountAsRoot(dir, options, BLOCK_TYPE);
         }
@@ -115,6 +137,7 @@ final class Mounting {
         long flags = options.flags().stream().mapToLong(MountFlag::bit).reduce(0, (a, b) -> a | b);
         String data =
                 "fd=%d,rootmode=40000,user_id=0,group_id=0".formatted(device.fd())
+                        + (type.equals(BLOCK_TYPE) ? ",blksize=4096" : "")
                         + (options.kernelChecks() ? ",default_permissions" : "")
                         + (options.allowOther() ? ",allow_other" : "");
         if (Libc.CALLS.mount(options.source(), dir.toString(), type, flags, data) != 0) {

@@ -1,6 +1,7 @@
 package org.keelfs.fuse.kernel;
 
 import static org.keelfs.fuse.kernel.protocol.InitFlag.*;
+import static org.keelfs.fuse.kernel.protocol.InitFlag.HAS_SYNCFS;
 
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -61,7 +62,8 @@ record Negotiation(int minor, long flags, int kernelMinor) {
                     | CREATE_SUPP_GROUP
                     | HAS_EXPIRE_ONLY
                     | DIRECT_IO_ALLOW_MMAP
-                    | HAS_RESEND;
+                    | HAS_RESEND
+                    | HAS_SYNCFS;
 
     boolean has(long flag) {
         return (flags & flag) != 0;

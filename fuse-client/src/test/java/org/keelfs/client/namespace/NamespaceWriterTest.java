@@ -106,7 +106,14 @@ class NamespaceWriterTest {
         session.open();
         writer =
                 new NamespaceWriter(
-                        session, leases, cache, Clock.SYSTEM, true, TIMEOUT_MS, MountRecord.NONE);
+                        session,
+                        leases,
+                        cache,
+                        Clock.SYSTEM,
+                        true,
+                        TIMEOUT_MS,
+                        MountRecord.NONE,
+                        () -> false);
         var returns = new LeaseReturns(session, leases, KernelCache.NONE, new NothingKept());
         mount.threads.execute(
                 new CommandSender(session, writer, leases, returns, cache, lost::add));

@@ -146,7 +146,8 @@ class FalseLossTest {
                         Clock.SYSTEM,
                         true,
                         OneMount.TIMEOUT_MS,
-                        MountRecord.NONE);
+                        MountRecord.NONE,
+                        () -> false);
         cache.learnNewDirectory(InodeId.ROOT, InodeId.ROOT);
         long position = cache.directory(InodeId.ROOT).nextPosition();
 

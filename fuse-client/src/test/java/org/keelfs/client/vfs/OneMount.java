@@ -64,11 +64,12 @@ final class OneMount implements AutoCloseable {
                                 Clock.SYSTEM,
                                 false,
                                 TIMEOUT_MS,
-                                MountRecord.NONE),
+                                MountRecord.NONE,
+                                () -> false),
                         cache,
                         data,
                         Clock.SYSTEM,
-                        new VfsOptions(AtimePolicy.ALL, false, Jobs.none(), MountRecord.NONE),
+                        new VfsOptions(AtimePolicy.ALL, () -> false, Jobs.none(), MountRecord.NONE),
                         server.threads,
                         kernel);
     }

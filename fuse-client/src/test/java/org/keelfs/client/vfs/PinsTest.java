@@ -40,7 +40,8 @@ class PinsTest {
                             Clock.SYSTEM,
                             false,
                             OneMount.TIMEOUT_MS,
-                            MountRecord.NONE);
+                            MountRecord.NONE,
+                            () -> false);
             var states = new FileStates(MountRecord.NONE);
             var access = new InodeAccess(mount.leases, states, null);
             new Pins(mount.leases, writer, cache, OneMount.noBytes(), states, access)

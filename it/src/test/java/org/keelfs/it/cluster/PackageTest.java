@@ -71,7 +71,7 @@ final class PackageTest {
             if mount -t keelfs nothing /mnt; then exit 1; fi
             umount /data
             systemctl start keelfs-mount@srv.service
-            findmnt --types fuse.keelfs /srv
+            findmnt --types fuse.keelfs,fuseblk.keelfs /srv
             systemctl reload keelfs-mount@srv
             kill -9 $(pgrep -f 'java.* mount main /srv')
             ls /srv
@@ -95,7 +95,7 @@ final class PackageTest {
             echo 'main /data keelfs _netdev,noatime 0 0' >>/etc/fstab
             mount -a
             mount -a
-            test "$(findmnt -n -o FSTYPE /data | sort -u)" = fuse.keelfs
+            findmnt -n -o FSTYPE /data | sort -u | xargs | grep -xE 'fuse(blk)?.keelfs'
             mount -o remount,ro /data
             if touch /data/read-only; then exit 1; fi
             mount -o remount,rw /data

@@ -109,7 +109,7 @@ final class BootTest {
                 KEELFS_HEARTBEAT=30s keelfs metadata-server --config run/conf/metadata1.yaml >server.log 2>&1 &
                 await grep -q '^keelfs.*waits for the storage nodes' /var/log/keelfs/*.log
                 keelfs storage-node --config run/conf/node1.yaml >node.log 2>&1 &
-                await findmnt --types fuse.keelfs $PWD/mnt
+                await findmnt --types fuse.keelfs,fuseblk.keelfs $PWD/mnt
                 written() { echo six | dd of=mnt/file conv=fsync; }
                 await written
                 """);

@@ -31,17 +31,103 @@ final class SavedChangesTest {
                         HostScripts.withShortTerm().nodes(1).replicas(1).mounts(3), directory);
     }
 
+    /** The mount namespaces of other tests get a copy of the mount, and only the last umount(2) counts. */
+private static final String UMOUNT =
+"""
+last_umount() {
+  local p; for p in $(grep -ls " $D/mnt3 " /proc/[0-9]*/mountinfo | cut -d / -f 3); do
+    [ /proc/$p/ns/mnt -ef /proc/self/ns/mnt ] || nsenter -m -t $p umount -cil $D/mnt3 2>/dev/null || true; done
+  exec umount -i $D/mnt3
+}
+""";
+
+/** Makes changes of each kind that a mount could queue, and compares two trees. */
+    private static final String TREES =
+"""
+fill() (
+  mkdir -p $1/{old,d}; cd $1; touch old/{1..9}; rm -r old; flock d/lock true
+  for i in $(seq 20); do yes $i | head -c 20000 >d/$i || true; done
+  cp -p d/1 d/copy; mv d/2 d/moved; ln d/3 d/linked; ln -s 4 d/symlink; rm d/5; mkdir d/empty; chmod 600 d/6
+)
+list() { find $1 -printf '%P %y %m %n\\n' | sort; }
+same() { diff -r expected $1; diff <(list expected) <(list $1); }
+fill expected
+""";
+
     @Test
-    void eachKindOfSyncStoresAllFiles() {
+    void eachKindOfSyncStoresAllChanges() {
+        hosts.run(
+                UMOUNT + TREES
+                        +
+"""
+remount3; is $(findmnt -no FSTYPE $D/mnt3) fuseblk.keelfs
+fill $C/command; $KEELFS sync $C
+remount3; fill $C/syncfs; sync -f $C
+remount3; fill $C/remount; LIBMOUNT_FORCE_MOUNT2=always mount -i -o remount,ro $D/mnt3
+remount3; fill $C/umount; (last_umount)
+remount3 -o sync_close; cp expected/d/1 $C/close
+remount3; for how in command syncfs remount umount; do same $A/$how; done; cmp expected/d/1 $A/close
+""");
+    }
+
+    /** The host stays away, so its marks would hide the files. */
+    @Test
+    void aMountThatHearsNoSyncHasNothingLeftToStore() {
+        hosts.run(
+                TREES
+                        +
+"""
+remount3 -o syncfs=false; is $(findmnt -no FSTYPE $D/mnt3) fuse.keelfs
+{ $KEELFS doctor || true; } >said; says "$D/mnt3 .*stores each file at close.*syncfs=false"
+fill $C/tree; signal STOP mount3; same $A/tree; signal CONT mount3
+for last in 'chmod 600 f' 'setfattr -n user.a f' 'mv f g' 'rm f' 'mkfifo g' 'flock g true' ': >f'; do
+  remount3 -o syncfs=false; rm -rf $A/new; mkdir $C/new; echo >$C/new/f
+  want=$(cd $C/new; eval "$last"; ls -l; getfattr -d ./* 2>&1 || true); remount3
+  is "$(cd $A/new; ls -l; getfattr -d ./* 2>&1 || true)" "$want"
+done
+""");
+    }
+
+    @Test
+    void onlyAPlainUnmountWaitsThroughAnOutage() {
+        hosts.run(UMOUNT +
+"""
+is_waiting() { sleep 3; kill -0 $1; }
+remount3; signal STOP node1; echo waited >$C/a; last_umount & umount=$!
+sleep 32; is_waiting $umount; signal CONT node1; wait $umount; remount3; is $(<$A/a) waited
+
+signal STOP node1; echo killed >$C/b; last_umount & umount=$!
+is_waiting $umount; kill $umount; exits 143 wait $umount; signal CONT node1; is $(<$A/b) killed
+
+remount3; signal STOP node1; echo lazy >$C/c; timeout 10 umount -il $D/mnt3; signal CONT node1; is $(<$A/c) lazy
+
+remount3; signal STOP node1; echo spooled >$C/d; last_umount & umount=$!
+is_waiting $umount; signal TERM mount3; wait $umount; remount3; signal CONT node1; await '[ "$(<$A/d)" = spooled ]'
+
+remount3; signal STOP node1; echo command >$C/e; exits 3 $KEELFS umount $D/mnt3; says 'could not save 1 file'
+signal CONT node1; remount3; await '[ "$(<$A/e)" = command ]'
+""");
+    }
+
+    @Test
+    void aRemountLeavesALossToBeReported() {
         hosts.run(
 """
-mkdir source; for i in $(seq 50); do head -c 20000 /dev/urandom >source/$i; done
-remount3; cp -r source $C/command; $KEELFS sync $C
-remount3 -o sync_close; cp -r source $C/close
-remount3 -o syncfs; cp -r source $C/syncfs; sync -f $C
-loop=/sys/dev/block/$(mountpoint -d $D/mnt3)/loop; test -d $loop
-remount3; await '[ ! -d $loop ]'
-for how in command close syncfs; do diff -r source $A/$how; done
+remount3; unsent ">$C/f" lost; signal STOP mount3; echo won >$A/f; sync $A/f; signal CONT mount3
+LIBMOUNT_FORCE_MOUNT2=always mount -i -o remount,rw $D/mnt3
+exits 1 sync -f $C; sync -f $C
+""");
+    }
+
+    /** With the type fuseblk, it would wait for its own reply to DESTROY. */
+    @Test
+    void aKilledContainerWithItsOwnMountEnds() {
+        hosts.run(
+"""
+mkdir own; unshare --mount --pid --fork --kill-child --mount-proc \\
+  $KEELFS mount main own --config $D/conf/mount3.yaml -o state_dir=$PWD/state >said 2>&1 & container=$!
+await 'grep -q "stores each file at close.*in a container" said'
+init=$(pgrep -P $container); kill -9 $init; await "[ ! -e /proc/$init ]"
 """);
     }
 

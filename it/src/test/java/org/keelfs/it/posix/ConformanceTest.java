@@ -264,7 +264,7 @@ class ConformanceTest extends MountTest {
                 test "$(stat -f -c '%T %l' .)" = 'fuseblk 255' || test "$(stat -f -c '%l' .)" = 255
                 test $(stat -f -c %a .) -gt 0; test $(stat -f -c %b .) -ge $(stat -f -c %f .)
                 test $(stat -c %o .) -ge 4096; df . >/dev/null; df -i . >/dev/null
-                head -c 1000000 /dev/zero | tr '\\0' x >f; sync f; sync -f f; sync; test $(stat -c %b f) -ge 1950
+                head -c 1000000 /dev/zero | tr '\\0' x >f; sync f; sync -f f; test $(stat -c %b f) -ge 1950
                 """);
     }
 

@@ -174,7 +174,17 @@ class KernelAdapterTest extends AdapterContract {
     void moreWaitingWritesThanBuffersKeepNobodyElseOut() throws Exception {
         var options =
                 new MountOptions(
-                        "memory", true, Set.of(), false, 2, 1, 0, false, List.of(), true, false);
+                        "memory",
+                        true,
+                        Set.of(),
+                        false,
+                        2,
+                        1,
+                        0,
+                        false,
+                        List.of(),
+                        true,
+                        MountOptions.Syncfs.OFF);
         var memory = new MemoryFileSystem(false, 64L << 20, 0);
         var gate = new CountDownLatch(1);
         Path where = Files.createTempDirectory("keelfs-mount").toRealPath();

@@ -217,6 +217,31 @@ final class AbsentHostScenesTest {
         laptop.mkdir("old/next");
     }
 
+    /** sync(2) does not reach such a mount, and may be followed by a power failure at any time. */
+    @Scene("programs=0 sync-close=1")
+    void aMountInCloseModeQueuesNothingThatOutlastsAClose(Simulation run) {
+        prepare(run);
+        laptop.mkdir("new");
+        for (String name : List.of("a", "b", "c", "d", "e", "f")) {
+            laptop.append("new/" + name, TEXT);
+        }
+        List<Runnable> changes =
+                List.of(
+                        () -> laptop.mkdir("new/directory"),
+                        () -> laptop.rename("new/a", "new/moved"),
+                        () -> List.of("new/b", "new/c", "new/d").forEach(laptop::remove),
+                        () -> laptop.append("new/last", TEXT));
+        for (Runnable change : changes) {
+            change.run();
+            assertEquals(
+                    List.of(),
+                    run.cluster().mounts().getFirst().stack().vfs().finalFlush().unsaved());
+        }
+        try (var _ = disconnectLaptop(run)) {
+            assertEquals(TEXT, desktop.text("new/last"));
+        }
+    }
+
     /** The removal of a journal commits a transaction, also if it is the third in a row. */
     @Scene("programs=0")
     void theRemovalOfASyncedFileCommits(Simulation run) {

@@ -38,6 +38,7 @@ import org.keelfs.model.VolumeRole;
 import org.keelfs.namespace.Acl;
 import org.keelfs.namespace.CommandQueue;
 import org.keelfs.namespace.ConstructionRules;
+import org.keelfs.namespace.CreateCommand;
 import org.keelfs.namespace.EntryName;
 import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.NamespaceCommand;
@@ -613,7 +614,12 @@ public final class SubmitService {
             }
             CommandResult leased = opens ? withLease(batch, command, result) : result;
             reply.addResults(
-                    opens && command.getCreate().getBuilds() ? withMark(batch, leased) : leased);
+                    opens
+                                    && batch.commands.get(i).command()
+                                            instanceof CreateCommand create
+                                    && create.buildsDirectory()
+                            ? withMark(batch, leased)
+                            : leased);
             numbered |= command.getCreate().getInode() != 0;
         }
         if (numbered) {

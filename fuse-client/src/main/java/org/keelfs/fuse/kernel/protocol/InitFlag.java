@@ -25,6 +25,7 @@ public final class InitFlag {
     public static final long HAS_EXPIRE_ONLY = 1L << 35;
     public static final long DIRECT_IO_ALLOW_MMAP = 1L << 36;
     public static final long HAS_RESEND = 1L << 39;
+    public static final long HAS_SYNCFS = 1L << 43;
 
     private InitFlag() {}
 }

@@ -125,7 +125,8 @@ final class FuseStructsTest {
     void opcodesAndFlags(@TempDir Path dir) throws Exception {
         constants(Opcode.class, List.of("COPY_FILE_RANGE_64", "STATX"));
         constants(
-                InitFlag.class, List.of("CREATE_SUPP_GROUP", "DIRECT_IO_ALLOW_MMAP", "HAS_RESEND"));
+                InitFlag.class,
+                List.of("CREATE_SUPP_GROUP", "DIRECT_IO_ALLOW_MMAP", "HAS_RESEND", "HAS_SYNCFS"));
         for (String line : CONSTANTS.lines().toList()) {
             String[] words = line.split(" ");
             for (int i = 1; i < words.length; i++) {

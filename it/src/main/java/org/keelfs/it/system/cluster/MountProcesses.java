@@ -145,11 +145,18 @@ final class MountProcesses {
     private ClientStack openStack(boolean isSuccessor) {
         var record = new MountRecord(memory);
         var jobs = new Jobs(kernel.processTable(), "/mnt", record);
+        var settings = ConfigFile.load(config, MountConfig.class);
         return ClientStack.open(
-                ConfigFile.load(config, MountConfig.class),
+                settings,
                 ClientKind.DAEMON,
                 "/mnt",
-                new AdapterParts(new Activity(List::of), kernel, jobs, record, isSuccessor));
+                new AdapterParts(
+                        new Activity(List::of),
+                        kernel,
+                        jobs,
+                        record,
+                        isSuccessor,
+                        () -> !settings.syncfs().equals("off")));
     }
 
     private void startLostAndFound(Daemon daemon) throws ReflectiveOperationException {

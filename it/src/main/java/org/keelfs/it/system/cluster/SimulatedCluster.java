@@ -114,7 +114,8 @@ public final class SimulatedCluster {
 
     private void chooseMountSettings() {
         mountSettings.put("sync-namespace", "" + choices.flag("sync-namespace", 15));
-        mountSettings.put("sync-close", "" + choices.flag("sync-close", 15));
+        // Without syncfs, close(2) stores, and the mount queues less.
+        mountSettings.put("syncfs", choices.flag("sync-close", 15) ? "off" : "auto");
         mountSettings.put("relay", choices.flag("relay", 30) ? "on" : "auto");
         mountSettings.put("dirty-age", choices.number("dirty-ms", 3_000, 3_000, 20) + "ms");
         mountSettings.put("write-buffer", choices.number("buffer-mib", 4, 64) + "M");
