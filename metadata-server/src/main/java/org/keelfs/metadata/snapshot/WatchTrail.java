@@ -37,7 +37,7 @@ import org.keelfs.wire.proto.MetadataProto.CommandResult;
  * parent.
  */
 final class WatchTrail implements CommandObserver {
-    /** A change to a file produces one event per hard link, up to this many. */
+    /** A change to a file produces one event per hard link, up to this many, and then LOST. */
     private static final int LINKS_MAX = 64;
 
     /** Bounds the work for one batch, and the size of an event. Further events are lost. */
@@ -127,7 +127,11 @@ final class WatchTrail implements CommandObserver {
     }
 
     private void change(StoredPaths paths, Action action, InodeId inode, boolean directory) {
-        paths.of(inode, LINKS_MAX).forEach(path -> add(event(action, path, directory)));
+        List<StoredPath> names = paths.of(inode, LINKS_MAX + 1).toList();
+        names.stream().limit(LINKS_MAX).forEach(path -> add(event(action, path, directory)));
+        if (names.size() > LINKS_MAX) {
+            add(Watches.LOST.toBuilder());
+        }
     }
 
     private WatchEvent.Builder event(Action action, StoredPath path, boolean directory) {

@@ -9,14 +9,19 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.keelfs.audit.AuditContext;
 import org.keelfs.base.Clock;
+import org.keelfs.metadata.namespace.RootDirectory;
 import org.keelfs.metadata.tables.StoredTables;
 import org.keelfs.metadata.transaction.CommandObserver;
 import org.keelfs.model.Caller;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
+import org.keelfs.model.SessionId;
 import org.keelfs.model.SessionPrivileges;
 import org.keelfs.namespace.CreateCommand;
 import org.keelfs.namespace.IssuedCommand;
+import org.keelfs.namespace.LinkCommand;
+import org.keelfs.namespace.Origin;
+import org.keelfs.namespace.SetAttributesCommand;
 import org.keelfs.schema.Tables;
 import org.keelfs.schema.VolumeRow;
 import org.keelfs.wire.proto.ChangeProto.WatchEvent;
@@ -73,6 +78,34 @@ final class WatchesTest {
         create(1, true);
         assertEquals(List.of(WatchEvent.Action.CREATE), read());
         assertEquals(List.of(), read());
+    }
+
+    @Test
+    void aFileWithTooManyNamesEndsInALoss() {
+        var _ = RootDirectory.create(tables, 1, 0, 0, 0777, 1);
+        var origin = new Origin(new SessionId(1), 1, Caller.ROOT, 1);
+        InodeId file =
+                CreateCommand.of(InodeId.ROOT, Name.of("file"), 0100644)
+                        .run(tables, origin)
+                        .inodeOrThrow()
+                        .inode();
+        for (int i = 0; i < 64; i++) {
+            var _ =
+                    new LinkCommand(file, InodeId.ROOT, Name.of("link" + i))
+                            .run(tables, origin)
+                            .orThrow();
+        }
+        read();
+        CommandObserver observer = watches.observer(1, stamp);
+        observer.onCommand(
+                tables,
+                SessionPrivileges.ROOT,
+                new IssuedCommand(Caller.ROOT, 1, SetAttributesCommand.truncate(file, 0)),
+                CommandResult.getDefaultInstance());
+        observer.onEnd(true);
+        assertEquals(
+                List.of(WatchEvent.Action.WRITE, WatchEvent.Action.LOST),
+                read().stream().skip(63).toList());
     }
 
     @Test
