@@ -18,6 +18,7 @@ import org.keelfs.cli.session.VolumeSession;
 import org.keelfs.client.pack.PackImage;
 import org.keelfs.client.pack.PackOptions;
 import org.keelfs.client.pack.Packer;
+import org.keelfs.client.volume.TreeWalk;
 import org.keelfs.model.Attributes;
 
 /**
@@ -99,7 +100,10 @@ final class PackRun {
                                 top,
                                 (path, file) -> {
                                     PackRule rule = Objects.requireNonNull(rules.ruleFor(path));
-                                    if (file.size() < Math.max(1, rule.minSizeBytes())) {
+                                    if (file.size() == 0
+                                            || (file.size() < rule.minSizeBytes()
+                                                    && !(rule.isCold(file)
+                                                            && hasOutdatedPack(file, 0)))) {
                                         onOmitted.accept(Omission.SMALL);
                                     } else if (!rule.isCold(file)) {
                                         onOmitted.accept(Omission.WARM);
@@ -111,6 +115,21 @@ final class PackRun {
                                 }));
     }
 
+    /**
+     * A chunk that a truncation has made small must be packed again, or its pack keeps the old
+     * data.
+     */
+    private boolean hasOutdatedPack(Attributes file, long index) {
+        try {
+            return packer.overlaysPack(session.call(), file.inode(), index);
+        } catch (FsException e) {
+            if (e.errno() != Errno.EBUSY) {
+                TreeWalk.skipIfRefused(e, () -> {});
+            }
+            return false;
+        }
+    }
+
     private void start(ColdFile file, PackWorkers workers, Progress progress) {
         long size = file.attributes.size();
         PackOptions options = file.rule.optionsFor(file.path);
@@ -119,7 +138,7 @@ final class PackRun {
                 index -> {
                     long rest = size - index * packer.chunkBytes();
                     // Otherwise each run would open the short last chunk of each file again.
-                    if (rest >= options.bytesMin()) {
+                    if (rest >= options.bytesMin() || hasOutdatedPack(file.attributes, index)) {
                         long bytes = Math.min(rest, packer.chunkBytes());
                         skippedBytes.addAndGet(-bytes);
                         progress.advance(0);

@@ -18,6 +18,7 @@ import org.keelfs.client.api.Call;
 import org.keelfs.client.pack.PackResult.Fate;
 import org.keelfs.client.quorum.ChunkIo;
 import org.keelfs.client.quorum.ChunkIo.LookupResult;
+import org.keelfs.client.quorum.ChunkMapPage;
 import org.keelfs.client.quorum.OpenChunk;
 import org.keelfs.client.quorum.RepackedException;
 import org.keelfs.crypto.MasterKey;
@@ -124,6 +125,13 @@ public final class Packer implements AutoCloseable {
     public List<Long> chunks(Call call, InodeId inode, long first, int limit) {
         return files.underLease(call, inode, id -> PackParts.await(io.find(id, first, limit)))
                 .indexes();
+    }
+
+    /** Returns whether a chunk was written or truncated after it was packed. Opens no chunk. */
+    public boolean overlaysPack(Call call, InodeId inode, long index) {
+        ChunkMapPage page =
+                files.underLease(call, inode, id -> PackParts.await(io.find(id, index, 1)));
+        return page.beginsOverPack() && page.indexes().contains(index);
     }
 
     private record Found(ChunkPosition at, LookupResult answer) {}

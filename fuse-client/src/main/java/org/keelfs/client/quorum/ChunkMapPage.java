@@ -7,5 +7,6 @@ import java.util.List;
  *
  * @param indexes of the chunks, ascending
  * @param digest of their ids, in hexadecimal
+ * @param beginsOverPack whether the first chunk has replicas that overlay a pack
  */
-public record ChunkMapPage(List<Long> indexes, String digest) {}
+public record ChunkMapPage(List<Long> indexes, String digest, boolean beginsOverPack) {}

@@ -361,8 +361,8 @@ final class ChunkOpener {
                             }
                             return new ChunkMapPage(
                                     answer.getFoundList(),
-                                    HexFormat.of()
-                                            .formatHex(answer.getFoundDigest().toByteArray()));
+                                    HexFormat.of().formatHex(answer.getFoundDigest().toByteArray()),
+                                    answer.getPack() != 0);
                         });
     }
 

@@ -114,6 +114,17 @@ final class PackCommandsTest {
     }
 
     @Test
+    void aRunDropsTheDataThatATruncationHasCutOff() {
+        run(
+                """
+                head -c 2M /dev/urandom >long; k put long cut/file --parity xor
+                truncate -s 5000 $RUN/mnt/cut/file; sync $RUN/mnt/cut/file
+                k pack run cut --parity xor >said; has '^1 chunk packed.* 8.0 KiB of data'
+                k get cut/file - | cmp - <(head -c 5000 long)
+                """);
+    }
+
+    @Test
     void aPersonPacksHerPrivateVolume() {
         run(
                 """

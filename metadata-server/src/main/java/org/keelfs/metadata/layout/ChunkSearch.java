@@ -10,6 +10,7 @@ import org.keelfs.lease.LeaseMode;
 import org.keelfs.metadata.lease.table.LeaseState;
 import org.keelfs.model.InodeId;
 import org.keelfs.schema.ChunkMapEntry;
+import org.keelfs.schema.ChunkRow;
 import org.keelfs.schema.Tables;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.LayoutWant;
@@ -43,6 +44,13 @@ final class ChunkSearch {
             from = present.isEmpty() && !found.isEmpty() ? found.getLast().index() + 1 : -1;
         }
         return found;
+    }
+
+    /** The pack that the first of these chunks overlays, or 0. */
+    static long packBelowFirst(Tables tables, List<ChunkMapEntry> found) {
+        return !found.isEmpty() && tables.chunk(found.getFirst().chunk()) instanceof ChunkRow row
+                ? row.pack()
+                : 0;
     }
 
     /** SHA-256 of the ids of these chunks. */

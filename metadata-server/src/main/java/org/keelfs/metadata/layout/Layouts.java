@@ -243,6 +243,7 @@ public final class Layouts {
         return base(want)
                 .addAllFound(found.stream().map(ChunkMapEntry::index).toList())
                 .setFoundDigest(ChunkSearch.digest(found))
+                .setPack(log.read(tables -> ChunkSearch.packBelowFirst(tables, found)))
                 .build();
     }
 
