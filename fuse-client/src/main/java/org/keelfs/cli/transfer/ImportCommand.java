@@ -4,7 +4,9 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.EnumSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -14,6 +16,7 @@ import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.TerminalLine;
 import org.keelfs.cli.session.VolumePath;
 import org.keelfs.cli.session.VolumeSession;
+import org.keelfs.client.transfer.ImportOption;
 import org.keelfs.client.transfer.TreeImport;
 import org.keelfs.client.volume.Volume;
 import org.keelfs.client.volume.VolumeFiles;
@@ -55,8 +58,8 @@ public final class ImportCommand implements Callable<Integer> {
             names = "--force",
             description =
                     "Apply a stream of `export --since` even if the directory is not marked"
-                            + " as a copy of the older snapshot. Allow --delete in a directory that"
-                            + " is not marked as a copy.")
+                            + " as a copy of the older snapshot, or has changed since. Allow --delete in a"
+                            + " directory that is not marked as a copy.")
     boolean force;
 
     @Option(
@@ -65,6 +68,13 @@ public final class ImportCommand implements Callable<Integer> {
                     "When importing a full snapshot, delete all entries that are not in it,"
                             + " so that the directory matches the snapshot.")
     boolean deletes;
+
+    @Option(
+            names = "--rollback",
+            description =
+                    "Discard the changes that were made to the copy since its last import, and keep"
+                            + " a snapshot from which the next import can do the same.")
+    boolean rollsBack;
 
     @Override
     public Integer call() throws IOException {
@@ -76,13 +86,16 @@ public final class ImportCommand implements Callable<Integer> {
         requireTargetInVolume();
         Path path = Path.of(source);
         boolean isDirectory = !isInput && Files.isDirectory(path);
-        if (deletes && isDirectory) {
-            throw new CliException(ExitCode.USAGE, "--delete needs the stream of `keelfs export`");
+        if ((deletes || rollsBack) && isDirectory) {
+            throw new CliException(
+                    ExitCode.USAGE,
+                    (deletes ? "--delete" : "--rollback") + " needs the stream of `keelfs export`");
         }
         try (InputStream in = isInput || isDirectory ? System.in : Files.newInputStream(path);
                 var session = options.open("(import)", Volume.SETTINGS)) {
             var run =
                     new TreeImport(
+                            session.stack(),
                             session.fileSystem(),
                             session.call(),
                             to,
@@ -92,10 +105,24 @@ public final class ImportCommand implements Callable<Integer> {
             if (isDirectory) {
                 run.fromDirectory(path);
             } else {
-                run.fromStream(in, force, deletes);
+                run.fromStream(in, importOptions());
             }
         }
         return ExitCode.OK;
+    }
+
+    private Set<ImportOption> importOptions() {
+        var chosen = EnumSet.noneOf(ImportOption.class);
+        if (force) {
+            chosen.add(ImportOption.FORCE);
+        }
+        if (deletes) {
+            chosen.add(ImportOption.DELETE);
+        }
+        if (rollsBack) {
+            chosen.add(ImportOption.ROLLBACK);
+        }
+        return chosen;
     }
 
     private static ExecutorService workers() {

@@ -1,6 +1,7 @@
 package org.keelfs.client.permissions;
 
 import java.nio.ByteBuffer;
+import java.util.function.Consumer;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.api.AttributeChange;
@@ -14,6 +15,7 @@ import org.keelfs.client.api.Opened;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.vfs.InodePermissions;
 import org.keelfs.client.vfs.Vfs;
+import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.model.SessionPrivileges;
@@ -220,6 +222,12 @@ public final class CheckedFileSystem extends ForwardingFileSystem {
                         source.isInSnapshot() ? Modes.READ : Modes.READ | Modes.WRITE),
                 source,
                 target);
+    }
+
+    /** Checks that the source in a snapshot may be read, and calls {@link Vfs#replaceContents}. */
+    public void replaceContents(
+            Call call, InodeId source, InodeId target, long handle, Consumer<Attributes> check) {
+        vfs.replaceContents(allowed(call, source, Modes.READ), source, target, handle, check);
     }
 
     /** Whether the role, the mode and the ACL let the caller write a file. */

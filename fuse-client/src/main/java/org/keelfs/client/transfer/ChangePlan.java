@@ -40,6 +40,25 @@ final class ChangePlan {
                     change.attributes(),
                     change.contents());
         }
+
+        /** A path of the inode, in the newer snapshot if it has one there. */
+        EntryPath anyPath() {
+            return (after.isEmpty() ? before : after).getFirst();
+        }
+
+        /** Keeps only the paths below a directory, and makes them relative to it. */
+        ChangedPaths below(EntryPath top) {
+            return new ChangedPaths(
+                    type, below(top, before), below(top, after), hasNewAttributes, hasNewContents);
+        }
+
+        private static List<EntryPath> below(EntryPath top, List<EntryPath> paths) {
+            String prefix = top.isTop() ? "" : top.raw() + "/";
+            return paths.stream()
+                    .filter(path -> !path.isTop() && path.raw().startsWith(prefix))
+                    .map(path -> new EntryPath(path.raw().substring(prefix.length())))
+                    .toList();
+        }
     }
 
     /**

@@ -34,8 +34,11 @@ final class ExportHeader {
 
     private static final String PREFIX = "keelfs ";
 
-    /** The format of the stream. One that does not name its format has format 1. */
-    private static final int FORMAT = 1;
+    /** The comment of the last pax header of an export; see {@link TarWriter#finish}. */
+    static final String END = "keelfs end";
+
+    /** The format of the stream. Format 1 does not name its format, and has no checksums. */
+    private static final int FORMAT = 2;
 
     private static final Pattern FORMAT_COMMENT = Pattern.compile(PREFIX + "format ([0-9]{1,9})");
 
@@ -53,7 +56,7 @@ final class ExportHeader {
      */
     record OldName(EntryPath from, boolean isDirectory, @Nullable EntryPath to) {}
 
-    /** The first comment of an export, which has a global header to itself. */
+    /** The first comment of an export, which has a record to itself. */
     static String format() {
         return PREFIX + "format " + FORMAT;
     }

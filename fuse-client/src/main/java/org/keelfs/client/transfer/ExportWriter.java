@@ -153,14 +153,12 @@ final class ExportWriter implements AutoCloseable {
                 file.type() == FileType.SYMLINK
                         ? EntryPath.raw(files.readLink(tree.call(), inode))
                         : "";
-        var stat =
-                new TreeEntry.Stat(
-                        file.mode(), file.uid(), file.gid(), file.mtimeNs(), file.atimeNs());
+
         var entry =
                 new TreeEntry(
                         path,
                         file.type(),
-                        stat,
+                        TreeEntry.Stat.of(file),
                         file.rdev(),
                         file.size(),
                         target,

@@ -23,7 +23,7 @@ public record FileComparison(Volume tree, ChunkMapComparison chunks) {
      * Returns whether both are the same inode and it has not changed. This is never true for a
      * shared block device, because writes to it update no timestamp.
      */
-    private static boolean isUntouched(Attributes one, Attributes other) {
+    static boolean isUntouched(Attributes one, Attributes other) {
         return one.inode().live().equals(other.inode().live())
                 && one.ctimeNs() == other.ctimeNs()
                 && one.version() == other.version()
@@ -64,7 +64,7 @@ public record FileComparison(Volume tree, ChunkMapComparison chunks) {
      * because data is written before the inode is updated, and the writing mount may die in
      * between.
      */
-    private boolean shareAllChunks(Attributes one, Attributes other) {
+    boolean shareAllChunks(Attributes one, Attributes other) {
         try {
             return !one.isRegular()
                     || one.size() == 0
@@ -121,12 +121,13 @@ public record FileComparison(Volume tree, ChunkMapComparison chunks) {
         return one.mode() == other.mode() && one.uid() == other.uid() && one.gid() == other.gid();
     }
 
-    /** Returns whether the mode, owner, group, mtime and xattrs are equal. */
+    /** Returns whether the mode, owner, group, mtime, flags and xattrs are equal. */
     public boolean hasSameAttributes(Attributes one, Attributes other) {
         if (isUntouched(one, other)) {
             return true;
         }
         return hasSamePermissions(one, other)
+                && FileFlags.of(one) == FileFlags.of(other)
                 && one.mtimeNs() == other.mtimeNs()
                 && hasSameXattrs(one, other);
     }

@@ -2,13 +2,13 @@ package org.keelfs.client.transfer;
 
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
-import org.keelfs.client.api.AttributeChange;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.Created;
 import org.keelfs.client.api.FileSystem;
@@ -57,6 +57,9 @@ final class FileRestore {
      * file of the snapshot.
      */
     private final Set<InodeId> kept = ConcurrentHashMap.newKeySet();
+
+    /** The inodes whose flags differ from the snapshot's, for {@link #setFlags}. */
+    private final Map<InodeId, TreeEntry> flagged = new ConcurrentHashMap<>();
 
     /** The live directory entry to which a file of the snapshot is restored. */
     record LiveName(InodeId parent, EntryPath path) {}
@@ -194,16 +197,43 @@ final class FileRestore {
         }
         if (order.undo() instanceof SnapshotValue undo) {
             Attributes saved = in(undo, now);
-            boolean held =
-                    saved != null
-                            && (now.isDirectory()
-                                    || (saved.size() == now.size()
-                                            && saved.mtimeNs() == now.mtimeNs()));
-            FsException.require(
-                    held,
-                    Errno.EEXIST,
-                    "it has changed since the restore began, and is left as it is");
+            requireUnchanged(
+                    saved != null && hasSavedAttributes(saved, now) && hasSavedData(saved, now));
         }
+    }
+
+    /**
+     * Throws if somebody has changed the permissions or xattrs of a directory since the undo
+     * snapshot.
+     */
+    void requireMayChangeDirectory(Attributes now) {
+        if (order.undo() instanceof SnapshotValue undo
+                && in(undo, now) instanceof Attributes saved) {
+            requireUnchanged(hasSavedAttributes(saved, now));
+        }
+    }
+
+    /**
+     * The ctime alone cannot decide, because the restore itself changes it by renames and links.
+     */
+    private boolean hasSavedAttributes(Attributes saved, Attributes now) {
+        return FileComparison.isUntouched(saved, now)
+                || ((now.isDirectory() || saved.mtimeNs() == now.mtimeNs())
+                        && FileComparison.hasSamePermissions(saved, now)
+                        && comparison.hasSameXattrs(saved, now));
+    }
+
+    private boolean hasSavedData(Attributes saved, Attributes now) {
+        return now.isDirectory()
+                || FileComparison.isUntouched(saved, now)
+                || (saved.size() == now.size() && comparison.shareAllChunks(saved, now));
+    }
+
+    private static void requireUnchanged(boolean isUnchanged) {
+        FsException.require(
+                isUnchanged,
+                Errno.EEXIST,
+                "it has changed since the restore began, and is left as it is");
     }
 
     private void overwrite(Attributes old, Attributes now, EntryPath path) {
@@ -216,12 +246,23 @@ final class FileRestore {
                 // file's current readers.
                 setAttributesIfOwner(old, now.inode(), path);
             }
-            if (now.size() > old.size()) {
-                var _ =
-                        files.setAttributes(
-                                call, now.inode(), AttributeChange.ofSize(old.size(), handle));
+            Attributes checked = tree.attributes(now.inode());
+            if (order.undo() instanceof SnapshotValue undo) {
+                requireUnchanged(
+                        in(undo, checked) instanceof Attributes saved
+                                && hasSavedData(saved, checked));
             }
-            client.checked().cloneFile(call, old.inode(), now.inode());
+            client.checked()
+                    .replaceContents(
+                            call,
+                            old.inode(),
+                            now.inode(),
+                            handle,
+                            last ->
+                                    requireUnchanged(
+                                            last.ctimeNs() == checked.ctimeNs()
+                                                    && last.mtimeNs() == checked.mtimeNs()
+                                                    && last.size() == checked.size()));
         } catch (FsException e) {
             if (opened) {
                 tree.chmod(now.inode(), now.mode());
@@ -272,6 +313,7 @@ final class FileRestore {
                     victim == null ? RenameCommand.NOREPLACE : 0);
             return made;
         } catch (FsException e) {
+            flagged.values().removeIf(entry -> entry.path().equals(name.path()));
             try {
                 files.unlink(call, name.parent(), temporary);
             } catch (FsException later) {
@@ -320,20 +362,34 @@ final class FileRestore {
 
     /** Copies the owner, mode, timestamps and xattrs of a snapshot file to an inode. */
     private void setAttributes(Attributes old, InodeId inode, EntryPath path) {
-        var stat =
-                new TreeEntry.Stat(old.mode(), old.uid(), old.gid(), old.mtimeNs(), old.atimeNs());
-        attributes.apply(
+        var entry =
                 new TreeEntry(
                         path,
                         old.type(),
-                        stat,
+                        TreeEntry.Stat.of(old),
                         old.rdev(),
                         old.size(),
                         "",
                         null,
-                        tree.xattrs(old.inode())),
-                inode,
-                false);
+                        tree.xattrs(old.inode()));
+        boolean flagsDiffer = FileFlags.of(old) != FileFlags.of(tree.attributes(inode));
+        attributes.apply(entry, inode, false);
+        if (flagsDiffer) {
+            flagged.put(inode, entry);
+        }
+    }
+
+    /** Sets the inode flags, after all other work. */
+    void setFlags(TransferReport report) {
+        flagged.forEach(
+                (inode, entry) ->
+                        report.attempt(
+                                entry.path(),
+                                () ->
+                                        FileFlags.set(
+                                                tree,
+                                                tree.attributes(inode),
+                                                entry.stat().flags())));
     }
 
     /**

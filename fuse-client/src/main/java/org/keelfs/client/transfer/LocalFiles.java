@@ -47,6 +47,7 @@ final class LocalFiles {
     private static final int AT_SYMLINK_NOFOLLOW = 0x100;
     private static final int AT_EMPTY_PATH = 0x1000;
     private static final int STATX_BASIC_STATS = 0x7ff;
+    private static final long FS_IOC_GETFLAGS = 0x80086601L;
     private static final int STATX_BYTES = 256;
     private static final int LISTING_BYTES = 32 << 10;
     private static final int TARGET_BYTES_MAX = 4096;
@@ -69,6 +70,7 @@ final class LocalFiles {
         READLINKAT(false),
         PREAD(false),
         LSEEK(false),
+        IOCTL(true),
         LLISTXATTR(false),
         LGETXATTR(false),
         GETPWNAM(false),
@@ -203,7 +205,8 @@ final class LocalFiles {
                             x.getInt(20),
                             x.getInt(24),
                             AttributeChange.timeNs(x.getLong(112), x.getInt(120)),
-                            AttributeChange.timeNs(x.getLong(64), x.getInt(72)));
+                            AttributeChange.timeNs(x.getLong(64), x.getInt(72)),
+                            0);
             return new LocalStat(
                     new LocalId(x.getLong(136), x.getLong(32)),
                     FileType.ofMode(mode),
@@ -236,6 +239,15 @@ final class LocalFiles {
                 names.add(page.getString(at + 19, StandardCharsets.ISO_8859_1));
             }
             return names;
+        }
+    }
+
+    /** Returns the {@link FileFlags} of an open file, or 0 if its file system has none. */
+    static int flags(int file) {
+        try (Arena arena = Arena.ofConfined()) {
+            MemorySegment flags = arena.allocate(ValueLayout.JAVA_LONG);
+            long result = call(arena, CFunction.IOCTL, file, FS_IOC_GETFLAGS, flags.address());
+            return result < 0 ? 0 : flags.get(ValueLayout.JAVA_INT, 0) & FileFlags.KNOWN;
         }
     }
 

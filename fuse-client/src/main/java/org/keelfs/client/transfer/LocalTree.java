@@ -32,10 +32,17 @@ final class LocalTree implements TreeSource, AutoCloseable {
 
     private record OpenDirectory(EntryPath path, int descriptor, Deque<String> names) {}
 
-    private record LocalContents(int descriptor, LocalStat stat) implements Contents {
+    private record LocalContents(
+            int descriptor, LocalStat stat, EntryPath path, TransferReport report)
+            implements Contents {
         @Override
         public void copyTo(ByteSink sink) throws IOException {
             LocalFiles.copy(descriptor, stat, sink);
+            LocalStat now = LocalFiles.stat(descriptor, "");
+            if (now.size() != stat.size() || now.stat().mtimeNs() != stat.stat().mtimeNs()) {
+                // The copy gets the old mtime, so the next run replaces it.
+                report.onLeftOut(path, "the file changed while it was read");
+            }
         }
 
         @Override
@@ -104,22 +111,28 @@ final class LocalTree implements TreeSource, AutoCloseable {
         boolean hasLinks = stat.linkCount() > 1 && type != FileType.DIRECTORY;
         EntryPath first = hasLinks ? linked.get(stat.id()) : null;
         String target = type == FileType.SYMLINK ? LocalFiles.readLink(directory, name) : "";
+        var xattrs = LocalFiles.xattrs(directory, name);
+        Contents contents = Contents.NONE;
+        int flags = 0;
+        if (type == FileType.DIRECTORY || (type == FileType.REGULAR && first == null)) {
+            int descriptor = open(directory, name, stat);
+            flags = LocalFiles.flags(descriptor);
+            if (type == FileType.DIRECTORY) {
+                levels.push(new OpenDirectory(path, descriptor, new ArrayDeque<>()));
+            } else {
+                contents = new LocalContents(descriptor, stat, path, report);
+            }
+        }
         var entry =
                 new TreeEntry(
                         path,
                         type,
-                        stat.stat(),
+                        stat.stat().withFlags(flags),
                         stat.rdev(),
                         stat.size(),
                         target,
                         first,
-                        LocalFiles.xattrs(directory, name));
-        Contents contents = Contents.NONE;
-        if (type == FileType.DIRECTORY) {
-            levels.push(new OpenDirectory(path, open(directory, name, stat), new ArrayDeque<>()));
-        } else if (type == FileType.REGULAR && first == null) {
-            contents = new LocalContents(open(directory, name, stat), stat);
-        }
+                        xattrs);
         if (hasLinks) {
             linked.putIfAbsent(stat.id(), path);
         }

@@ -2,6 +2,7 @@ package org.keelfs.client.transfer;
 
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
@@ -30,8 +31,9 @@ import org.keelfs.namespace.Xattrs;
  *
  * <p>The directory's xattr {@link Xattrs#IMPORT_STATE} records how far the last import got. Each
  * step can be repeated, and the state advances only when the previous step is durable, so an
- * interrupted import can be run again. Further lines of the xattr list the files that are missing
- * or outdated because an export could not read them.
+ * interrupted import can be run again. Further lines of the xattr have the baseline of the last
+ * complete import (see {@link Baselines}), and list the files that are missing or outdated because
+ * an export could not read them.
  */
 final class Mirror {
     /**
@@ -52,11 +54,27 @@ final class Mirror {
      */
     private static final int STATE_BYTES_MAX = 32 << 10;
 
-    private static final String RESYNC = "import a whole snapshot with --delete";
+    static final String RESYNC = "import a whole snapshot with --delete";
 
     /** The current paths of the files that an export could not read. */
     private final Set<EntryPath> missing = new TreeSet<>();
 
+    /** The moves and removals of this import, by their old paths. */
+    private final Map<EntryPath, OldName> oldByPath = new HashMap<>();
+
+    /** The old paths that the directory had before this import. */
+    private final Set<EntryPath> mustMove = new HashSet<>();
+
+    /** The paths that this import writes or moves an entry to, if the baseline is a snapshot. */
+    private final Set<EntryPath> touched = new HashSet<>();
+
+    /**
+     * The baseline of the last complete import. Empty if there is none, or if it no longer counts.
+     */
+    private String baseline = "";
+
+    private final Baselines baselines;
+    private final Set<ImportOption> options;
     private final Volume tree;
     private final Runnable sync;
     private final TransferReport report;
@@ -64,7 +82,14 @@ final class Mirror {
     /**
      * @param sync makes all changes durable, or throws
      */
-    Mirror(Volume tree, Runnable sync, TransferReport report) {
+    Mirror(
+            Volume tree,
+            Baselines baselines,
+            Set<ImportOption> options,
+            Runnable sync,
+            TransferReport report) {
+        this.baselines = baselines;
+        this.options = options;
         this.tree = tree;
         this.sync = sync;
         this.report = report;
@@ -81,23 +106,29 @@ final class Mirror {
                             + nameIn(state())
                             + "; from now on, streams of --since are refused here");
             setState("");
+            baselines.keepOnly("");
         }
     }
 
     /**
      * Prepares for the import of a whole snapshot. Returns whether the directory will be equal to
      * it.
-     *
-     * @param deletes whether the import removes all other entries
      */
-    boolean beginWhole(String snapshot, boolean deletes, boolean force) {
-        if (List.of(IN + snapshot, DONE + snapshot).contains(state())
-                || !tree.list(tree.top()).hasNext()) {
+    boolean beginWhole(String snapshot) {
+        boolean deletes = options.contains(ImportOption.DELETE);
+        boolean isEmpty = !tree.list(tree.top()).hasNext();
+        if (isAt(snapshot) && !deletes && !isEmpty) {
+            load();
+            requireUnchanged(snapshot);
+            missing.clear();
+            baseline = "";
+        }
+        if (isEmpty || List.of(IN + snapshot, DONE + snapshot).contains(state())) {
             setState(IN + snapshot);
             return true;
         }
         if (deletes) {
-            if (state().isEmpty() && !force) {
+            if (state().isEmpty() && !options.contains(ImportOption.FORCE)) {
                 throw new TransferException(
                         Errno.EPERM,
                         "the directory is not a copy of a snapshot: add --force to delete its other files all the same");
@@ -112,14 +143,117 @@ final class Mirror {
         return false;
     }
 
+    private void load() {
+        for (String line : stored().lines().skip(1).toList()) {
+            // An escaped path has no space.
+            if (!line.contains(" ")) {
+                missing.add(EntryPath.parse(EntryPath.unescape(line)));
+            } else if (!options.contains(ImportOption.FORCE)) {
+                baseline = line;
+            }
+        }
+    }
+
     /**
-     * Loads the list of files that earlier exports could not read. Returns whether there are any.
+     * Checks that the directory is as the last import has left it, before an incremental import.
+     * Returns false if it has the stream's changes already.
      */
-    boolean loadMissing() {
-        stored().lines()
-                .skip(1)
-                .forEach(line -> missing.add(EntryPath.parse(EntryPath.unescape(line))));
-        return !missing.isEmpty();
+    boolean needsChanges(String snapshot, String since) {
+        load();
+        if (isAt(snapshot) || isAt(since)) {
+            requireUnchanged(isAt(since) ? since : snapshot);
+        } else if (state().endsWith(" " + since) && mayRollBack()) {
+            // An import of changes since the same snapshot is unfinished.
+            rollBack(since);
+        }
+        return !isAt(snapshot) || !missing.isEmpty();
+    }
+
+    private void requireUnchanged(String snapshot) {
+        if (baseline.isEmpty()) {
+            if (!options.contains(ImportOption.FORCE)) {
+                report.warn(
+                        "an earlier release made this copy, so it cannot be checked for changes");
+            }
+        } else if (baselines.findChange(baseline) instanceof String change) {
+            if (!mayRollBack()) {
+                throw changed("since its last import (" + change + ")");
+            }
+            report.warn("rolling back the changes since the last import (" + change + ")");
+            rollBack(snapshot);
+        }
+    }
+
+    private boolean mayRollBack() {
+        return options.contains(ImportOption.ROLLBACK) && Baselines.isSnapshot(baseline);
+    }
+
+    private void rollBack(String snapshot) {
+        baselines.restore(baseline);
+        // Restored files may be other inodes.
+        complete(snapshot, record());
+    }
+
+    private TransferException changed(String when) {
+        return new TransferException(
+                Errno.EPERM,
+                "the directory has changed %s: %s"
+                        .formatted(
+                                when,
+                                Baselines.isSnapshot(baseline)
+                                        ? "add --rollback to discard the changes"
+                                        : "there is no snapshot to roll back to, so " + RESYNC));
+    }
+
+    private String record() {
+        sync.run();
+        baselines.keepOnly(baseline);
+        return baselines.record(options.contains(ImportOption.ROLLBACK));
+    }
+
+    private void complete(String snapshot, String newBaseline) {
+        baseline = newBaseline;
+        setState(DONE + snapshot);
+        baselines.keepOnly(baseline);
+    }
+
+    /**
+     * Throws if the directory differs from the last baseline by more than this import has done, or
+     * lacks one of its moves. Either can be the work of a user or a restore while the import was
+     * unfinished.
+     */
+    private void requireOnlyOwnChanges(String newBaseline) {
+        var wrong = new TreeSet<EntryPath>();
+        Set<EntryPath> unmoved = new HashSet<>(mustMove);
+        baselines.forEachChange(
+                baseline,
+                newBaseline,
+                change -> {
+                    change.before().forEach(unmoved::remove);
+                    // An import never writes into an existing file.
+                    boolean isWritten =
+                            change.hasNewContents()
+                                    && !change.before().isEmpty()
+                                    && !change.after().isEmpty();
+                    boolean isOwn =
+                            change.after().stream().anyMatch(touched::contains)
+                                    || change.before().stream()
+                                            .anyMatch(
+                                                    path ->
+                                                            oldByPath.containsKey(path)
+                                                                    || touched.contains(
+                                                                            moved(
+                                                                                    path,
+                                                                                    oldByPath)));
+                    if ((isWritten || !isOwn) && wrong.isEmpty()) {
+                        wrong.add(change.anyPath());
+                    }
+                });
+        wrong.addAll(unmoved);
+        if (!wrong.isEmpty()) {
+            baselines.keepOnly(baseline);
+            throw changed("during this import (" + wrong.first() + " differs)");
+        }
     }
 
     /**
@@ -132,6 +266,9 @@ final class Mirror {
             return false;
         }
         missing.remove(entry.path());
+        if (Baselines.isSnapshot(baseline)) {
+            touched.add(entry.path());
+        }
         return true;
     }
 
@@ -150,19 +287,15 @@ final class Mirror {
         return path;
     }
 
-    private void moveMissing(List<OldName> oldNames) {
-        Map<EntryPath, OldName> byPath = new HashMap<>();
-        if (!missing.isEmpty()) {
-            oldNames.forEach(old -> byPath.put(old.from(), old));
-        }
+    private void moveMissing() {
         Set<EntryPath> replaced =
-                byPath.values().stream()
+                oldByPath.values().stream()
                         .filter(old -> !missing.contains(old.from()))
                         .flatMap(old -> Stream.ofNullable(old.to()))
                         .collect(Collectors.toSet());
         List<EntryPath> now =
                 missing.stream()
-                        .flatMap(path -> Stream.ofNullable(moved(path, byPath)))
+                        .flatMap(path -> Stream.ofNullable(moved(path, oldByPath)))
                         .filter(path -> !replaced.contains(path))
                         .toList();
         missing.clear();
@@ -177,7 +310,8 @@ final class Mirror {
      * Begins an incremental import by moving the old entries to their new paths, through a staging
      * directory, and removing the others.
      */
-    void beginChanges(String snapshot, String since, List<OldName> oldNames, boolean force) {
+    void beginChanges(String snapshot, String since, List<OldName> oldNames) {
+        boolean force = options.contains(ImportOption.FORCE);
         String step = snapshot + " " + since;
         var staging =
                 new EntryPath(
@@ -205,7 +339,7 @@ final class Mirror {
             leaving.forEach(old -> at(old.from(), () -> requireFits(old, force)));
             setState(OUT + step);
         }
-        boolean _ = tree.grantOwnerAccess(tree.attributes(tree.top()));
+        open(tree.attributes(tree.top()));
         if (state().equals(OUT + step)) {
             InodeId stage = moves.isEmpty() ? tree.top() : tree.makeDirectories(staging);
             leaving.forEach(old -> at(old.from(), () -> takeOut(old, stage, staged.get(old))));
@@ -224,7 +358,16 @@ final class Mirror {
             tree.remove(tree.top(), staging.name(), true);
             sync.run();
         }
-        moveMissing(oldNames);
+        for (OldName old : oldNames) {
+            oldByPath.put(old.from(), old);
+            if (!missing.contains(old.from())) {
+                mustMove.add(old.from());
+            }
+            if (old.to() instanceof EntryPath to) {
+                touched.add(to);
+            }
+        }
+        moveMissing();
     }
 
     /**
@@ -234,7 +377,11 @@ final class Mirror {
     void onComplete(String snapshot, Set<EntryPath> unreadable) {
         missing.addAll(unreadable);
         if (withMissing(DONE + snapshot).length() <= STATE_BYTES_MAX) {
-            setState(DONE + snapshot);
+            String now = record();
+            if (Baselines.isSnapshot(baseline)) {
+                requireOnlyOwnChanges(now);
+            }
+            complete(snapshot, now);
         }
         tell(missing);
     }
@@ -314,7 +461,8 @@ final class Mirror {
             return;
         }
         Attributes parent = tree.get(old.from().parent());
-        boolean _ = tree.grantOwnerAccess(parent);
+        open(parent);
+        FileFlags.clear(tree, found);
         if (staged == null) {
             tree.remove(parent.inode(), old.from().name(), old.isDirectory());
         } else {
@@ -330,12 +478,21 @@ final class Mirror {
         }
     }
 
+    /** Makes a directory writable. Its entry in the stream has its mode and flags. */
+    private void open(Attributes directory) {
+        FileFlags.clear(tree, directory);
+        boolean _ = tree.grantOwnerAccess(directory);
+    }
+
     private void bringIn(InodeId stage, Name staged, EntryPath to) {
         if (tree.find(stage, staged) != null) {
             InodeId parent = tree.top();
             for (EntryPath step : to.parent().steps()) {
                 parent = tree.makeDirectories(step);
-                boolean _ = tree.grantOwnerAccess(tree.attributes(parent));
+                open(tree.attributes(parent));
+            }
+            if (tree.find(parent, to.name()) instanceof Attributes replaced) {
+                FileFlags.clear(tree, replaced);
             }
             tree.files().rename(tree.call(), stage, staged, parent, to.name(), 0);
         }
@@ -372,6 +529,7 @@ final class Mirror {
     private void setState(String state) {
         sync.run();
         Attributes top = tree.attributes(tree.top());
+        FileFlags.clear(tree, top);
         boolean opened = tree.grantOwnerAccess(top);
         if (state.isEmpty()) {
             tree.files().removeXattr(tree.call(), top.inode(), Xattrs.IMPORT_STATE);
@@ -381,13 +539,16 @@ final class Mirror {
                             tree.call(),
                             top.inode(),
                             Xattrs.IMPORT_STATE,
-                            EntryPath.bytes(withMissing(state)),
+                            EntryPath.bytes(
+                                    withMissing(
+                                            baseline.isEmpty() ? state : state + "\n" + baseline)),
                             0,
                             false);
         }
         if (opened) {
             tree.chmod(top.inode(), top.mode());
         }
+        FileFlags.set(tree, tree.attributes(top.inode()), FileFlags.of(top));
         sync.run();
     }
 }

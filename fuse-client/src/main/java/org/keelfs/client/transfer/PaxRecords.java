@@ -27,6 +27,7 @@ final class PaxRecords {
     static final String XATTR = "SCHILY.xattr.";
     static final String ACCESS_ACL = "SCHILY.acl.access";
     static final String DEFAULT_ACL = "SCHILY.acl.default";
+    static final String FLAGS = "SCHILY.fflags";
     static final String SPARSE_MAJOR = "GNU.sparse.major";
     static final String SPARSE_NAME = "GNU.sparse.name";
     static final String SPARSE_SIZE = "GNU.sparse.realsize";
@@ -82,6 +83,7 @@ final class PaxRecords {
                         case "GNU.sparse.offset", "GNU.sparse.numbytes" ->
                                 map.append(value).append(',');
                         case "GNU.sparse.size" -> records.put(SPARSE_SIZE, value);
+                        case COMMENT -> records.putIfAbsent(key, value);
                         default -> records.put(key, value);
                     }
                 });

@@ -50,6 +50,7 @@ final class Pruner {
                     () -> {
                         if (tree.find(entry.path()) instanceof Attributes old
                                 && old.isDirectory()) {
+                            FileFlags.clear(tree, old);
                             removeBelow(tree.below(old.inode()), _ -> true);
                         }
                     });
@@ -81,6 +82,7 @@ final class Pruner {
         while (walk.next() instanceof TreeWalk.Visit(EntryPath path, Attributes file)) {
             boolean _ = file.isDirectory() && top.grantOwnerAccess(file);
             if (!path.isTop() && goes.test(path)) {
+                report.attempt(path, () -> FileFlags.clear(top, file));
                 if (file.isDirectory()) {
                     directories.push(path);
                 } else {

@@ -118,6 +118,7 @@ public final class RestorePreview {
     private boolean isSame(Attributes then, Attributes now) {
         if (then.isDirectory() && now.isDirectory()) {
             return FileComparison.hasSamePermissions(then, now)
+                    && FileFlags.of(then) == FileFlags.of(now)
                     && comparison.hasSameXattrs(then, now);
         }
         return isLinkedAlike(then, now)

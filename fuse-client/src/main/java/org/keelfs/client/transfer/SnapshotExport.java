@@ -17,6 +17,7 @@ import org.keelfs.client.volume.EntryPath;
 import org.keelfs.client.volume.TreeWalk;
 import org.keelfs.client.volume.Volume;
 import org.keelfs.model.Attributes;
+import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 
@@ -96,7 +97,7 @@ public final class SnapshotExport {
         snapshots.diff(
                 from,
                 tree.top().snapshot(),
-                change -> changes.add(ChangePlan.ChangedPaths.of(change)));
+                change -> changes.add(withFlags(ChangePlan.ChangedPaths.of(change))));
         var plan = new ChangePlan(changes);
         write(
                 out,
@@ -108,6 +109,22 @@ public final class SnapshotExport {
                         }
                     }
                 });
+    }
+
+    /**
+     * An import must clear a file's flags to move or link it, so the stream has to give them again.
+     */
+    private ChangePlan.ChangedPaths withFlags(ChangePlan.ChangedPaths change) {
+        boolean onlyMoves =
+                !change.hasNewAttributes()
+                        && !change.hasNewContents()
+                        && change.type() == FileType.REGULAR;
+        return onlyMoves
+                        && findOrReport(change.anyPath()) instanceof Attributes file
+                        && FileFlags.of(file) != 0
+                ? new ChangePlan.ChangedPaths(
+                        change.type(), change.before(), change.after(), true, false)
+                : change;
     }
 
     private @Nullable Attributes findOrReport(EntryPath path) {
@@ -122,7 +139,7 @@ public final class SnapshotExport {
     private void write(OutputStream out, List<String> header, Entries entries) throws IOException {
         var tar = new TarWriter(out);
         try (var writer = new ExportWriter(tree, tar, report, workers.get())) {
-            tar.writeComments(List.of(ExportHeader.format()));
+
             tar.writeComments(header);
             entries.addTo(writer);
             writer.drain();
@@ -133,7 +150,7 @@ public final class SnapshotExport {
                     Errno.ESTALE,
                     "the snapshot was deleted meanwhile");
             tar.writeComments(writer.trailer());
-            tar.finish();
+            tar.finish(report.failures() == 0);
         } finally {
             report.end();
         }

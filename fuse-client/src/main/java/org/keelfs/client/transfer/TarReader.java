@@ -43,7 +43,8 @@ import org.keelfs.namespace.Acl;
 
 /**
  * Reads the entries of a tar stream in ustar, pax or GNU format, plain or compressed. A stream
- * without its end-of-archive marker is an error. Used by one thread.
+ * without its end-of-archive marker is an error, and so is an export with a wrong or missing {@link
+ * ExportChecksum}. Used by one thread.
  */
 final class TarReader implements TreeSource {
     private static final int BLOCK = TarConstants.DEFAULT_RCDSIZE;
@@ -91,6 +92,22 @@ final class TarReader implements TreeSource {
     private final TransferReport report;
     private final Consumer<String> comments;
     private final Map<String, String> global = new HashMap<>();
+
+    private final ExportChecksum checksum = new ExportChecksum();
+
+    /** The pax records that have been read for the next entry. */
+    private final Map<String, String> records = new HashMap<>();
+
+    /** Whether the stream is an export with checksums, and its last one is still to come. */
+    private boolean isChecked;
+
+    /**
+     * Whether the last checksum has been read, so that only the end-of-archive marker may follow.
+     */
+    private boolean isClosed;
+
+    /** The checksum that the last pax header has given for the next header block. */
+    private @Nullable String announced;
 
     /** Bytes read so far. */
     private long position;
@@ -156,17 +173,17 @@ final class TarReader implements TreeSource {
     @Override
     public @Nullable Sourced next() throws IOException {
         try {
-            var records = new HashMap<String, String>();
-            for (TarArchiveEntry header = nextHeader(records);
-                    header != null;
-                    header = nextHeader(records)) {
-                if (!readExtension(header, records)) {
+            for (TarArchiveEntry header = nextHeader(); header != null; header = nextHeader()) {
+                if (!readExtension(header)) {
                     global.forEach(records::putIfAbsent);
-                    Sourced found = entryOrNull(header, records);
+                    Sourced found = entryOrNull(header);
+                    records.clear();
                     if (found != null) {
+                        if (!found.contents().isInStream()) {
+                            verifyData();
+                        }
                         return found;
                     }
-                    records.clear();
                 }
             }
             if (!records.isEmpty()) {
@@ -174,18 +191,51 @@ final class TarReader implements TreeSource {
             }
             return null;
         } catch (IllegalArgumentException e) {
-            throw new IOException(
-                    "the tar stream is damaged near byte %d%s: %s"
-                            .formatted(position, entryInMessage(), e.getMessage()),
-                    e);
+            throw damaged(e);
         }
     }
 
-    private @Nullable TarArchiveEntry nextHeader(Map<String, String> records) throws IOException {
+    private IOException damaged(IllegalArgumentException why) {
+        return new IOException(
+                "the tar stream is damaged near byte %d%s: %s"
+                        .formatted(position, entryInMessage(), why.getMessage()),
+                why);
+    }
+
+    /** Verifies the data of an export's entry, by reading the pax header that follows it. */
+    private void verifyData() throws IOException {
+        if (isChecked) {
+            boolean _ = readExtension(Objects.requireNonNull(nextHeader()));
+        }
+    }
+
+    /** Throws unless the checksums of an export allow this block in the place of a header. */
+    private void verifyHeader(byte[] block) {
+        if (announced != null) {
+            requireIntact(announced.equals(ExportChecksum.of(block)));
+            announced = null;
+        } else if (isClosed ? !isZero(block) : isChecked && !isPax(block[TarConstants.LF_OFFSET])) {
+            throw new IllegalArgumentException("a checksum is missing");
+        }
+    }
+
+    private static boolean isPax(byte type) {
+        return type == TarConstants.LF_PAX_EXTENDED_HEADER_LC
+                || type == TarConstants.LF_PAX_GLOBAL_EXTENDED_HEADER;
+    }
+
+    private static void requireIntact(boolean matches) {
+        if (!matches) {
+            throw new IllegalArgumentException("a checksum does not match");
+        }
+    }
+
+    private @Nullable TarArchiveEntry nextHeader() throws IOException {
         while (position < nextHeader) {
             var _ = read(Math.min(nextHeader - position, BUFFER_BYTES));
         }
         byte[] block = read(BLOCK);
+        verifyHeader(block);
         if (isZero(block)) {
             readEnd();
             return null;
@@ -277,6 +327,7 @@ final class TarReader implements TreeSource {
     private int readUpTo(byte[] into, int count) throws IOException {
         try {
             int got = in.readNBytes(into, 0, count);
+            checksum.update(into, 0, got);
             position += got;
             return got;
         } catch (IOException e) {
@@ -302,8 +353,7 @@ final class TarReader implements TreeSource {
     }
 
     /** Reads a header that only describes later entries. Returns false for all others. */
-    private boolean readExtension(TarArchiveEntry header, Map<String, String> records)
-            throws IOException {
+    private boolean readExtension(TarArchiveEntry header) throws IOException {
         switch (header.getLinkFlag()) {
             case TarConstants.LF_GNUTYPE_LONGNAME ->
                     records.put("path", text(header).split("\0", -1)[0]);
@@ -313,6 +363,9 @@ final class TarReader implements TreeSource {
                 // Each header replaces the one before, so the records of one entry are bounded.
                 records.keySet().retainAll(List.of("path", "linkpath"));
                 records.putAll(PaxRecords.ofEntry(text(header)));
+                if (isChecked && ExportHeader.END.equals(records.get(PaxRecords.COMMENT))) {
+                    readClosingEntry();
+                }
             }
             case TarConstants.LF_PAX_GLOBAL_EXTENDED_HEADER ->
                     PaxRecords.parse(text(header), this::onGlobalRecord);
@@ -324,10 +377,20 @@ final class TarReader implements TreeSource {
         return true;
     }
 
+    /** Verifies and skips the last entry of an export; see {@link TarWriter#finish}. */
+    private void readClosingEntry() throws IOException {
+        requireIntact(isZero(read(nextHeader - position)));
+        verifyHeader(read(BLOCK));
+        records.clear();
+        isChecked = false;
+        isClosed = true;
+    }
+
     private void onGlobalRecord(String key, String value) {
         switch (key) {
             case PaxRecords.COMMENT -> {
                 isExport |= ExportHeader.begins(value);
+                isChecked |= value.equals(ExportHeader.format());
                 comments.accept(value);
             }
             case "uid", "gid", "mtime", "atime" -> global.put(key, value);
@@ -335,16 +398,25 @@ final class TarReader implements TreeSource {
         }
     }
 
+    /** Reads the data of an extended header, and verifies the checksum at its end if it has one. */
     private String text(TarArchiveEntry header) throws IOException {
         if (header.getSize() > PaxRecords.HEADER_BYTES_MAX) {
             throw new IllegalArgumentException("an extended header is too long");
         }
         expect(header.getSize());
-        return EntryPath.raw(read(header.getSize()));
+        long tailBytes = Math.min(header.getSize(), ExportChecksum.TAIL_BYTES);
+        String start = EntryPath.raw(read(header.getSize() - tailBytes));
+        String expected = checksum.tail();
+        String tail = EntryPath.raw(read(tailBytes));
+        String block = ExportChecksum.blockIn(start);
+        // A damaged first header may hide the format, so any checksum marks the stream as checked.
+        isChecked |= block != null;
+        requireIntact(!isChecked || (block != null && tail.equals(expected)));
+        announced = header.isGlobalPaxHeader() ? null : block;
+        return start + tail;
     }
 
-    private @Nullable Sourced entryOrNull(TarArchiveEntry header, Map<String, String> records)
-            throws IOException {
+    private @Nullable Sourced entryOrNull(TarArchiveEntry header) throws IOException {
         String path =
                 records.getOrDefault(
                         PaxRecords.SPARSE_NAME, records.getOrDefault("path", header.getName()));
@@ -436,7 +508,8 @@ final class TarReader implements TreeSource {
                         ? AttributeChange.timeNs(
                                 header.getLastModifiedTime().to(TimeUnit.SECONDS), 0)
                         : PaxRecords.parseTime(mtime),
-                atime == null ? null : PaxRecords.parseTime(atime));
+                atime == null ? null : PaxRecords.parseTime(atime),
+                records.get(PaxRecords.FLAGS) instanceof String flags ? FileFlags.parse(flags) : 0);
     }
 
     /**
@@ -571,7 +644,13 @@ final class TarReader implements TreeSource {
                     sink.accept(at, ByteBuffer.wrap(block, 0, count));
                 }
             }
-            if (isExport && isPadded()) {
+            boolean isPadded = isExport && isPadded();
+            try {
+                verifyData();
+            } catch (IllegalArgumentException e) {
+                throw damaged(e);
+            }
+            if (isPadded) {
                 throw new TreeSource.PaddedException();
             }
         }
@@ -580,9 +659,8 @@ final class TarReader implements TreeSource {
         private boolean isPadded() throws IOException {
             var _ = read(nextHeader - position);
             in.mark(2 * BLOCK);
-            byte[] next = read(2 * BLOCK);
+            byte[] next = Arrays.copyOf(in.readNBytes(2 * BLOCK), 2 * BLOCK);
             in.reset();
-            position = nextHeader;
             return next[TarConstants.LF_OFFSET] == TarConstants.LF_PAX_GLOBAL_EXTENDED_HEADER
                     && EntryPath.raw(next)
                             .contains(PaxRecords.COMMENT + "=" + ExportHeader.PADDED + "\n");
@@ -591,6 +669,11 @@ final class TarReader implements TreeSource {
         @Override
         public boolean isInStream() {
             return true;
+        }
+
+        @Override
+        public boolean isVerifiedLast() {
+            return isChecked;
         }
     }
 }

@@ -1,6 +1,7 @@
 package org.keelfs.client.transfer;
 
 import java.io.BufferedOutputStream;
+import java.io.FilterOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
@@ -8,11 +9,15 @@ import java.nio.file.attribute.FileTime;
 import java.util.Arrays;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Objects;
 import java.util.StringJoiner;
 import java.util.concurrent.TimeUnit;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
-import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
 import org.apache.commons.compress.archivers.tar.TarConstants;
+import org.apache.commons.compress.archivers.zip.ZipEncoding;
+import org.apache.commons.compress.archivers.zip.ZipEncodingHelper;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Invariant;
 import org.keelfs.client.transfer.TreeSource.DataRange;
 import org.keelfs.client.volume.EntryPath;
 import org.keelfs.model.FileType;
@@ -20,8 +25,8 @@ import org.keelfs.namespace.Acl;
 import org.keelfs.namespace.Xattrs;
 
 /**
- * Writes a tar stream in pax format, with the extensions of GNU tar. Only {@link #finish} writes
- * the end-of-archive marker. Used by one thread.
+ * Writes a tar stream in pax format, with the extensions of GNU tar and an {@link ExportChecksum}
+ * in each pax header. Only {@link #finish} writes the end-of-archive marker. Used by one thread.
  */
 final class TarWriter {
     private static final int BLOCK = TarConstants.DEFAULT_RCDSIZE;
@@ -32,20 +37,38 @@ final class TarWriter {
      */
     private static final int COMMENTS_BYTES = 256 << 10;
 
-    private final OutputStream buffered;
-    private final TarArchiveOutputStream tar;
+    private static final ZipEncoding RAW =
+            ZipEncodingHelper.getZipEncoding(StandardCharsets.ISO_8859_1);
+
+    private final ExportChecksum checksum = new ExportChecksum();
+    private final OutputStream out;
+
+    /** Bytes written so far. */
+    private long position;
+
+    /** The entry of the top directory, once it has been written. */
+    private @Nullable TreeEntry top;
 
     /** Writes the bytes of an entry. */
     interface Body {
         void writeTo(OutputStream out) throws IOException;
     }
 
-    TarWriter(OutputStream out) {
-        buffered = new BufferedOutputStream(out, BUFFER_BYTES);
-        tar =
-                new TarArchiveOutputStream(
-                        buffered, TarConstants.DEFAULT_BLKSIZE, StandardCharsets.ISO_8859_1.name());
-        tar.setBigNumberMode(TarArchiveOutputStream.BIGNUMBER_STAR);
+    TarWriter(OutputStream to) {
+        out =
+                new FilterOutputStream(new BufferedOutputStream(to, BUFFER_BYTES)) {
+                    @Override
+                    public void write(int one) throws IOException {
+                        write(new byte[] {(byte) one});
+                    }
+
+                    @Override
+                    public void write(byte[] bytes, int offset, int count) throws IOException {
+                        checksum.update(bytes, offset, count);
+                        position += count;
+                        out.write(bytes, offset, count);
+                    }
+                };
     }
 
     /**
@@ -54,16 +77,48 @@ final class TarWriter {
     void writeComments(List<String> comments) throws IOException {
         Iterator<String> rest = comments.iterator();
         while (rest.hasNext()) {
-            TarArchiveEntry header =
-                    header("pax_global_header", TarConstants.LF_PAX_GLOBAL_EXTENDED_HEADER);
-            // The library has one value for each key, so the lines share a record.
+            var records = new StringBuilder();
+            if (position == 0) {
+                PaxRecords.append(records, PaxRecords.COMMENT, ExportHeader.format());
+            }
             var lines = new StringJoiner("\n");
             while (rest.hasNext() && lines.length() < COMMENTS_BYTES) {
                 lines.add(rest.next());
             }
-            header.addPaxHeader(PaxRecords.COMMENT, lines.toString());
-            tar.putArchiveEntry(header);
+            PaxRecords.append(records, PaxRecords.COMMENT, lines.toString());
+            writePax(
+                    header("pax_global_header", TarConstants.LF_PAX_GLOBAL_EXTENDED_HEADER),
+                    records,
+                    new byte[0]);
         }
+    }
+
+    /** Writes a pax header with its checksums, and then the header block that it describes. */
+    private void writePax(TarArchiveEntry header, StringBuilder records, byte[] described)
+            throws IOException {
+        header.setSize(records.length() + ExportChecksum.RECORD_BYTES);
+        out.write(blockOf(header));
+        out.write(EntryPath.bytes(records.toString()));
+        checksum.writeRecord(out, described);
+        padTo(BLOCK);
+        out.write(described);
+    }
+
+    private void writeHeaders(StringBuilder records, byte[] block) throws IOException {
+        writePax(
+                header("./PaxHeaders/entry", TarConstants.LF_PAX_EXTENDED_HEADER_LC),
+                records,
+                block);
+    }
+
+    private static byte[] blockOf(TarArchiveEntry header) throws IOException {
+        var block = new byte[BLOCK];
+        header.writeEntryHeader(block, RAW, true);
+        return block;
+    }
+
+    private void padTo(int multiple) throws IOException {
+        out.write(new byte[Math.floorMod(-position, multiple)]);
     }
 
     /**
@@ -96,17 +151,15 @@ final class TarWriter {
         header.setSize(map.length + stored);
         describe(entry, header, records);
 
-        byte[] extended = EntryPath.bytes(records.toString());
-        TarArchiveEntry extension =
-                header("./PaxHeaders/entry", TarConstants.LF_PAX_EXTENDED_HEADER_LC);
-        extension.setSize(extended.length);
-        tar.putArchiveEntry(extension);
-        tar.write(extended);
-        tar.closeArchiveEntry();
-        tar.putArchiveEntry(header);
-        tar.write(map);
-        body.writeTo(tar);
-        tar.closeArchiveEntry();
+        writeHeaders(records, blockOf(header));
+        long end = position + map.length + stored;
+        out.write(map);
+        body.writeTo(out);
+        Invariant.check(position == end, "%s has another size than its header", entry.path());
+        padTo(BLOCK);
+        if (entry.path().isTop()) {
+            top = entry;
+        }
     }
 
     private static TarArchiveEntry header(String name, byte type) {
@@ -149,6 +202,9 @@ final class TarWriter {
         PaxRecords.append(records, "mtime", PaxRecords.formatTime(stat.mtimeNs()));
         if (stat.atimeNs() instanceof Long atimeNs) {
             PaxRecords.append(records, "atime", PaxRecords.formatTime(atimeNs));
+        }
+        if (stat.flags() != 0) {
+            PaxRecords.append(records, PaxRecords.FLAGS, FileFlags.format(stat.flags()));
         }
         entry.xattrs()
                 .forEach(
@@ -199,8 +255,25 @@ final class TarWriter {
                 EntryPath.bytes(map.toString()), Math.ceilDiv(map.length(), BLOCK) * BLOCK);
     }
 
-    void finish() throws IOException {
-        tar.finish();
-        buffered.flush();
+    /**
+     * Ends the stream. The last checksum needs a pax header, and some tar programs refuse one
+     * without an entry, so the top directory is repeated.
+     *
+     * @param isComplete if false, a block that is no header takes the place of that directory, so
+     *     that tar programs fail
+     */
+    void finish(boolean isComplete) throws IOException {
+        var records = new StringBuilder();
+        PaxRecords.append(records, PaxRecords.COMMENT, ExportHeader.END);
+        byte[] block = Arrays.copyOf(EntryPath.bytes("this export is incomplete"), BLOCK);
+        if (isComplete) {
+            TarArchiveEntry header = header("./", TarConstants.LF_DIR);
+            describe(Objects.requireNonNull(top), header, records);
+            block = blockOf(header);
+        }
+        writeHeaders(records, block);
+        out.write(new byte[2 * BLOCK]);
+        padTo(TarConstants.DEFAULT_BLKSIZE);
+        out.flush();
     }
 }

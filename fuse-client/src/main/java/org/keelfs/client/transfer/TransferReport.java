@@ -31,6 +31,7 @@ public final class TransferReport {
                     Errno.EINVAL,
                     Errno.ENOENT,
                     Errno.EEXIST,
+                    Errno.EBUSY,
                     Errno.ENOTDIR,
                     Errno.EISDIR,
                     Errno.ELOOP,

@@ -5,13 +5,14 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.volume.EntryPath;
+import org.keelfs.model.Attributes;
 import org.keelfs.model.FileType;
 import org.keelfs.model.Name;
 
 /**
  * One directory entry of a tree, with the inode data that export and import transfer.
  *
- * @param rdev as in {@link org.keelfs.model.Attributes}
+ * @param rdev as in {@link Attributes}
  * @param size the size of a regular file
  * @param target the target of a symbolic link, with one char per byte
  * @param linkTo an earlier path of the same inode (a hard link); the entry then has no data. A link
@@ -29,8 +30,23 @@ record TreeEntry(
         SortedMap<Name, byte[]> xattrs) {
     /**
      * @param atimeNs null if the source has none
+     * @param flags see {@link FileFlags}
      */
-    record Stat(int mode, int uid, int gid, long mtimeNs, @Nullable Long atimeNs) {}
+    record Stat(int mode, int uid, int gid, long mtimeNs, @Nullable Long atimeNs, int flags) {
+        static Stat of(Attributes file) {
+            return new Stat(
+                    file.mode(),
+                    file.uid(),
+                    file.gid(),
+                    file.mtimeNs(),
+                    file.atimeNs(),
+                    FileFlags.of(file));
+        }
+
+        Stat withFlags(int newFlags) {
+            return new Stat(mode, uid, gid, mtimeNs, atimeNs, newFlags);
+        }
+    }
 
     private static final int MAJOR_MAX = 0xfff;
     private static final int MINOR_MAX = 0xfffff;

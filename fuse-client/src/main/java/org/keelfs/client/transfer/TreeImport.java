@@ -2,9 +2,9 @@ package org.keelfs.client.transfer;
 
 import java.io.IOException;
 import java.io.InputStream;
-import java.io.OutputStream;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
+import java.util.Set;
 import java.util.concurrent.ExecutorService;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -15,6 +15,7 @@ import org.keelfs.client.api.Call;
 import org.keelfs.client.api.FileLock;
 import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.api.OpenFlags;
+import org.keelfs.client.mount.ClientStack;
 import org.keelfs.client.transfer.TreeSource.Sourced;
 import org.keelfs.client.transfer.TreeWriter.SourceKind;
 import org.keelfs.client.volume.EntryPath;
@@ -29,6 +30,7 @@ import org.keelfs.model.VolumeRole;
  * incremental exports can be applied to it. Used by one thread.
  */
 public final class TreeImport {
+    private final ClientStack client;
     private final Volume volume;
     private final EntryPath to;
     private final Runnable sync;
@@ -41,12 +43,14 @@ public final class TreeImport {
      * @param workers creates the thread pool for one run, which the run closes
      */
     public TreeImport(
+            ClientStack client,
             FileSystem files,
             Call call,
             String to,
             Runnable sync,
             TransferReport report,
             Supplier<ExecutorService> workers) {
+        this.client = client;
         this.volume = new Volume(files, call, InodeId.ROOT);
         this.to = EntryPath.of(VolumeFiles.components(to));
         this.sync = sync;
@@ -58,17 +62,20 @@ public final class TreeImport {
     public void fromDirectory(Path directory) throws IOException {
         try (var source = new LocalTree(directory, report)) {
             Volume tree = target();
-            new Mirror(tree, sync, report).forget();
+            mirror(tree, Set.of()).forget();
             copy(source.next(), source, tree, SourceKind.DIRECTORY);
         }
         report.requireComplete();
     }
 
-    /**
-     * @param force whether to apply the stream even if the directory is not in the expected state
-     * @param deletes whether to remove the entries that a full export lacks
-     */
-    public void fromStream(InputStream in, boolean force, boolean deletes) throws IOException {
+    private Mirror mirror(Volume tree, Set<ImportOption> options) {
+        return new Mirror(
+                tree, new Baselines(client, tree, to, report, workers), options, sync, report);
+    }
+
+    /** Copies the entries of a tar stream. */
+    public void fromStream(InputStream in, Set<ImportOption> options) throws IOException {
+        boolean deletes = options.contains(ImportOption.DELETE);
         var header = new ExportHeader();
         var source = new TarReader(in, report, header::onComment);
         // The header is complete once the first entry has been read. Nothing is changed before
@@ -76,12 +83,9 @@ public final class TreeImport {
         Sourced first = source.next();
         String snapshot = header.snapshot();
         String since = header.since();
-        if (deletes && (snapshot == null || since != null)) {
-            throw new TransferException(
-                    Errno.EINVAL, "--delete needs the stream of `keelfs export` without --since");
-        }
+        requireSuitable(options, header);
         Volume tree = target();
-        var mirror = new Mirror(tree, sync, report);
+        Mirror mirror = mirror(tree, options);
         if (snapshot == null) {
             mirror.forget();
             copy(first, source, tree, SourceKind.TAR);
@@ -92,30 +96,41 @@ public final class TreeImport {
                 tree.files().openDirectory(tree.call(), tree.top(), OpenFlags.READ_ONLY).handle();
         try {
             lock(tree, handle);
-            if (since != null && !mirror.loadMissing() && mirror.isAt(snapshot)) {
+            if (since != null && !mirror.needsChanges(snapshot, since)) {
                 report.warn("the directory has these changes already");
-                in.transferTo(OutputStream.nullOutputStream());
+
                 // The first entry is the top directory. The previous run may have stopped before
                 // restoring its mode.
-                copy(first, () -> null, tree, SourceKind.EXPORT);
+                boolean _ =
+                        copy(
+                                first,
+                                source,
+                                tree,
+                                SourceKind.EXPORT,
+                                entry -> entry.path().isTop(),
+                                () -> {});
                 return;
             }
-            boolean isCopy = since != null || mirror.beginWhole(snapshot, deletes, force);
+            boolean isCopy = since != null || mirror.beginWhole(snapshot);
             if (since != null && !mirror.isAt(snapshot)) {
-                mirror.beginChanges(snapshot, since, header.oldNames(), force);
+                mirror.beginChanges(snapshot, since, header.oldNames());
             }
-            if (deletes) {
-                copyAndPrune(first, source, tree, header, force);
-            } else {
-                copy(
-                        first,
-                        source,
-                        tree,
-                        isCopy ? SourceKind.EXPORT : SourceKind.TAR,
-                        mirror::onEntry,
-                        () -> {});
-            }
-            if (isCopy && !header.isIncomplete() && report.failures() == 0) {
+            boolean isWhole =
+                    deletes
+                            ? copyAndPrune(
+                                    first,
+                                    source,
+                                    tree,
+                                    header,
+                                    options.contains(ImportOption.FORCE))
+                            : copy(
+                                    first,
+                                    source,
+                                    tree,
+                                    isCopy ? SourceKind.EXPORT : SourceKind.TAR,
+                                    mirror::onEntry,
+                                    () -> {});
+            if (isCopy && isWhole && !header.isIncomplete()) {
                 mirror.onComplete(snapshot, header.unreadable());
             } else {
                 mirror.tell(header.unreadable());
@@ -129,11 +144,25 @@ public final class TreeImport {
         }
     }
 
+    private void requireSuitable(Set<ImportOption> options, ExportHeader header) {
+        boolean isExport = header.snapshot() != null;
+        if (options.contains(ImportOption.DELETE) && (!isExport || header.since() != null)) {
+            throw new TransferException(
+                    Errno.EINVAL, "--delete needs the stream of `keelfs export` without --since");
+        }
+        if (options.contains(ImportOption.ROLLBACK)
+                && (!isExport || !client.snapshots().list(false).getMayManage())) {
+            throw new TransferException(
+                    Errno.EINVAL,
+                    "--rollback needs the stream of `keelfs export`, and the permission to take snapshots");
+        }
+    }
+
     /**
      * Copies the entries and then deletes all others. Nothing is deleted after an incomplete
      * transfer, because a path that was left out may still exist in the source.
      */
-    private void copyAndPrune(
+    private boolean copyAndPrune(
             @Nullable Sourced first,
             TreeSource source,
             Volume tree,
@@ -141,7 +170,7 @@ public final class TreeImport {
             boolean force)
             throws IOException {
         var pruner = new Pruner(tree, report);
-        copy(
+        return copy(
                 first,
                 source,
                 tree,
@@ -189,7 +218,7 @@ public final class TreeImport {
 
     private void copy(@Nullable Sourced first, TreeSource source, Volume tree, SourceKind kind)
             throws IOException {
-        copy(first, source, tree, kind, _ -> true, () -> {});
+        boolean _ = copy(first, source, tree, kind, _ -> true, () -> {});
     }
 
     /**
@@ -198,8 +227,10 @@ public final class TreeImport {
      *
      * @param atEnd runs after all files of an undamaged stream, before the directories get their
      *     attributes
+     * @return whether all entries have arrived. Refused inode flags do not count, so that an
+     *     unprivileged user can still keep a copy up to date
      */
-    private void copy(
+    private boolean copy(
             @Nullable Sourced first,
             TreeSource source,
             Volume tree,
@@ -208,6 +239,7 @@ public final class TreeImport {
             Runnable atEnd)
             throws IOException {
         IOException damage = null;
+        boolean isWhole;
         try (var writer = new TreeWriter(tree, report, kind, workers.get())) {
             try {
                 for (Sourced next = first; next != null; next = source.next()) {
@@ -224,11 +256,18 @@ public final class TreeImport {
             }
             writer.finish();
             sync.run();
+            isWhole = report.failures() == 0;
+            // Flags would keep a second run from replacing the files.
+            if (damage == null) {
+                writer.setFlags();
+                sync.run();
+            }
         } finally {
             report.end();
         }
         if (damage != null) {
             throw damage;
         }
+        return isWhole;
     }
 }

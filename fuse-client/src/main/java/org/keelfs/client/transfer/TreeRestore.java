@@ -115,6 +115,7 @@ public final class TreeRestore implements AutoCloseable {
         List.copyOf(directories.values())
                 .reversed()
                 .forEach(each -> report.attempt(each.path(), () -> finish(each)));
+        files.setFlags(report);
         requireSnapshots();
     }
 
@@ -313,7 +314,9 @@ public final class TreeRestore implements AutoCloseable {
     }
 
     private void finish(DirectoryPair pair) {
-        if (!comparison.hasSameAttributes(pair.old(), live.attributes(pair.live()))) {
+        Attributes now = live.attributes(pair.live());
+        if (!comparison.hasSameAttributes(pair.old(), now)) {
+            files.requireMayChangeDirectory(now);
             files.setAttributesIfOwner(pair.old(), pair.live(), pair.path());
         }
     }

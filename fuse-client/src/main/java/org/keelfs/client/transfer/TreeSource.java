@@ -28,6 +28,11 @@ interface TreeSource {
             return false;
         }
 
+        /** Returns whether the data may turn out to be damaged at the end of {@link #copyTo}. */
+        default boolean isVerifiedLast() {
+            return false;
+        }
+
         @Override
         default void close() {}
     }

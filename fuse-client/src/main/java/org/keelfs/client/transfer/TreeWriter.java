@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.SequencedMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.ExecutorService;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
@@ -35,8 +36,9 @@ import org.keelfs.model.Name;
  * creates all directory entries in source order, while worker threads write the files' data in
  * parallel.
  *
- * <p>An existing file is replaced by a rename once the new one is complete. The temporary name is
- * derived from the final one, so that the next run removes what an interrupted run left behind.
+ * <p>An existing file is replaced by a rename once the new one is complete. A new file gets its
+ * name in the same way if its data can be verified only at the end. The temporary name is derived
+ * from the final one, so that the next run removes what an interrupted run left behind.
  */
 final class TreeWriter implements AutoCloseable {
 
@@ -59,7 +61,7 @@ final class TreeWriter implements AutoCloseable {
         TAR,
         /**
          * A Keelfs export. The top directory loses the xattrs that the source lacks, like all other
-         * directories.
+         * directories, and inode flags do not protect an existing entry.
          */
         EXPORT
     }
@@ -80,6 +82,9 @@ final class TreeWriter implements AutoCloseable {
      * directory's mtime.
      */
     private final Map<InodeId, TreeEntry> directories = new LinkedHashMap<>();
+
+    /** The inode flags for {@link #setFlags}. Worker threads also change this map. */
+    private final Map<EntryPath, Integer> flags = new ConcurrentSkipListMap<>();
 
     private EntryPath lastPath = EntryPath.TOP;
     private InodeId lastDirectory;
@@ -114,7 +119,12 @@ final class TreeWriter implements AutoCloseable {
         EntryStep rest = () -> {};
         try {
             await(entry.path());
-            rest = begin(entry, sourced.contents());
+            EntryStep begun = begin(entry, sourced.contents());
+            rest =
+                    () -> {
+                        begun.run();
+                        noteFlags(entry);
+                    };
         } catch (FsException e) {
             report.onFailure(entry.path(), e);
         }
@@ -131,6 +141,25 @@ final class TreeWriter implements AutoCloseable {
             start(entry.path(), work);
         }
         report.onCopied(1, 0);
+    }
+
+    private void noteFlags(TreeEntry entry) {
+        boolean hasFlags =
+                entry.stat().flags() != 0
+                        && (entry.type() == FileType.REGULAR || entry.type() == FileType.DIRECTORY);
+        if (hasFlags) {
+            flags.put(entry.path(), entry.stat().flags());
+        } else {
+            flags.remove(entry.path());
+        }
+    }
+
+    /** Lets an export change an entry of its copy. The entry gets its flags back if it stays. */
+    private void unprotect(EntryPath path, @Nullable Attributes old) {
+        if (kind == SourceKind.EXPORT && old != null && FileFlags.of(old) != 0) {
+            FileFlags.clear(tree, old);
+            flags.put(path, FileFlags.of(old));
+        }
     }
 
     private void run(EntryPath path, EntryStep step) {
@@ -177,6 +206,7 @@ final class TreeWriter implements AutoCloseable {
         Attributes linked = entry.linkTo() instanceof EntryPath first ? linkTarget(first) : null;
         InodeId parent = parentOf(path);
         Attributes old = tree.find(parent, path.name());
+        unprotect(path, old);
         if (old != null && linked != null && old.inode().equals(linked.inode())) {
             // Other tar programs write a hard link to itself for a file that they encounter twice.
             return kind == SourceKind.EXPORT && path.equals(entry.linkTo())
@@ -186,8 +216,9 @@ final class TreeWriter implements AutoCloseable {
         if (old != null && linked == null && isCopied(entry, old)) {
             return () -> attributes.apply(entry, old.inode(), false);
         }
-        Spot spot = clear(parent, path.name(), old);
+        Spot spot = clear(parent, path.name(), old, contents.isVerifiedLast());
         if (linked != null) {
+            unprotect(path, linked);
             var _ = files.link(call, linked.inode(), parent, spot.madeAs());
             return () -> complete(spot, () -> {});
         }
@@ -253,6 +284,7 @@ final class TreeWriter implements AutoCloseable {
     private InodeId makeDirectory(EntryPath path) {
         InodeId parent = parentOf(path);
         Attributes old = path.isTop() ? tree.attributes(parent) : tree.find(parent, path.name());
+        unprotect(path, old);
         if (old != null && old.isDirectory()) {
             boolean _ = tree.grantOwnerAccess(old);
             return old.inode();
@@ -267,13 +299,12 @@ final class TreeWriter implements AutoCloseable {
      * Chooses a free name under which to create a new inode. An empty directory at the final name
      * is removed.
      */
-    private Spot clear(InodeId parent, Name name, @Nullable Attributes old) {
-        if (old == null) {
-            return new Spot(parent, name, name);
-        }
-        if (old.isDirectory()) {
+    private Spot clear(InodeId parent, Name name, @Nullable Attributes old, boolean isUnverified) {
+        if (old != null && old.isDirectory()) {
             files.removeDirectory(call, parent, name);
             directories.remove(old.inode());
+        }
+        if ((old == null || old.isDirectory()) && !isUnverified) {
             return new Spot(parent, name, name);
         }
         Name temporary =
@@ -362,6 +393,18 @@ final class TreeWriter implements AutoCloseable {
                 throw e;
             }
         }
+    }
+
+    /** Sets the inode flags. All files must be durable, because an immutable one takes no data. */
+    void setFlags() {
+        flags.forEach(
+                (path, wanted) ->
+                        report.attempt(
+                                path,
+                                () -> {
+                                    Attributes file = tree.get(path);
+                                    FileFlags.set(tree, file, FileFlags.of(file) | wanted);
+                                }));
     }
 
     /** Waits for the workers. */

@@ -202,7 +202,7 @@ final class AttributeOperations {
         return file != null && (file.isMadeHere || file.wasTruncated);
     }
 
-    private Attributes setSize(Call call, InodeUse use, long size, AttributeChange change) {
+    Attributes setSize(Call call, InodeUse use, long size, AttributeChange change) {
         Attributes known = use.attributes(call);
         try (Reservation reservation = quotas.grow(call, use, size);
                 FileState state = access.lock(call, use.inode())) {

@@ -5,6 +5,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -121,12 +122,15 @@ final class CopyOperations {
     /**
      * Makes an empty file a point-in-time clone of another file. One lease covers all steps, so
      * that no chunk of a shared device gets a writer before all chunks are frozen.
+     *
+     * @param first runs under the leases before the clone
      */
-    void cloneFile(Call call, InodeId source, InodeId target) {
+    void cloneFile(Call call, InodeId source, InodeId target, Consumer<BothInodes> first) {
         try (BothInodes both = access.useBoth(call, source, target, CopyOperations::modeFor)) {
             if (both == null) {
                 throw new FsException(Errno.EBUSY, "other hosts use it: try again later");
             }
+            first.accept(both);
             long size = both.source().attributes(call).size();
             for (Frozen part : freeze(source, size)) {
                 long from = part.first * chunkBytes;

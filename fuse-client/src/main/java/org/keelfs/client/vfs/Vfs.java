@@ -3,6 +3,7 @@ package org.keelfs.client.vfs;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.concurrent.Executor;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
@@ -394,7 +395,34 @@ public final class Vfs implements FileSystem {
      * Clones a file with {@link CopyOperations#cloneFile}, to take a snapshot of a block device.
      */
     public void cloneFile(Call call, InodeId source, InodeId target) {
-        copies.cloneFile(call, source, target);
+        copies.cloneFile(call, source, target, _ -> {});
+    }
+
+    /**
+     * Truncates a file and makes it a clone of another one, under one lease, so that no other host
+     * writes in between. Only for clients without a kernel.
+     *
+     * @param check gets the target's attributes under that lease, and throws to leave it unchanged
+     */
+    public void replaceContents(
+            Call call, InodeId source, InodeId target, long handle, Consumer<Attributes> check) {
+        copies.cloneFile(
+                call,
+                source,
+                target,
+                both -> {
+                    Attributes now = both.target().attributes(call);
+                    check.accept(now);
+                    long size = both.source().attributes(call).size();
+                    if (now.size() > size) {
+                        var _ =
+                                attributes.setSize(
+                                        call,
+                                        both.target(),
+                                        size,
+                                        AttributeChange.ofSize(size, handle));
+                    }
+                });
     }
 
     /**

@@ -21,9 +21,9 @@ final class ExportHeaderTest {
     @Test
     void aLaterFormatIsRefused() {
         String line =
-                assertThrows(TransferException.class, () -> header.onComment("keelfs format 2"))
+                assertThrows(TransferException.class, () -> header.onComment("keelfs format 3"))
                         .getMessage();
 
-        assertTrue(line.contains("export format 2, and this program reads only up to 1"), line);
+        assertTrue(line.contains("export format 3, and this program reads only up to 2"), line);
     }
 }

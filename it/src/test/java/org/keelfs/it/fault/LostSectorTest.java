@@ -39,7 +39,7 @@ final class LostSectorTest {
                     exits 1 send tue --since mon; says 'import: .*dir/video: the export could not read'; cmp $A/doc $T/doc; is "$(<$T/dir/video)" old
                     mv $A/dir $A/moved; rm $A/link; seq 8 >$A/doc
                     exits 1 send wed --since tue; says 'moved/video: the export could not read'; says '1 entry is'; cmp $A/doc $T/doc
-                    { admin export wed || true; } | tar -xO ./$N/doc | cmp - $A/doc
+                    admin export wed >wed.tar || true; exits 2 tar -xf wed.tar ./$N/doc; cmp $N/doc $A/doc
 
                     up --nodes 3; admin volume set main --replicas 3; admin volume set copy --replicas 1; exits 1 timeout 20 md5sum $B/moved/video; says 'Input/output error'
                     ln $A/moved/video $A/again; sync $A; exits 8 admin fsck --deep

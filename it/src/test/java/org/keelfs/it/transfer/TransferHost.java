@@ -13,20 +13,34 @@ import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.StringJoiner;
 import java.util.TreeMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executors;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
 import org.keelfs.cli.output.TerminalLine;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.FileSystem;
+import org.keelfs.client.api.ForwardingFileSystem;
 import org.keelfs.client.api.OpenFlags;
 import org.keelfs.client.mount.ClientStack;
 import org.keelfs.client.mount.MountConfig;
+import org.keelfs.client.mount.VolumeSnapshots;
+import org.keelfs.client.transfer.ImportOption;
+import org.keelfs.client.transfer.RestoreOptions;
 import org.keelfs.client.transfer.SnapshotExport;
+import org.keelfs.client.transfer.TransferException;
 import org.keelfs.client.transfer.TransferReport;
 import org.keelfs.client.transfer.TreeImport;
+import org.keelfs.client.transfer.TreeRestore;
+import org.keelfs.client.volume.EntryPath;
+import org.keelfs.client.volume.Volume;
+import org.keelfs.client.volume.VolumeFile;
 import org.keelfs.client.volume.VolumeFiles;
 import org.keelfs.config.ConfigFile;
 import org.keelfs.it.cluster.Cluster;
@@ -35,6 +49,7 @@ import org.keelfs.model.Caller;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
+import org.keelfs.wire.proto.SnapshotProto.SnapshotValue;
 
 /** A client of one volume in the test's JVM. */
 final class TransferHost implements AutoCloseable {
@@ -47,7 +62,11 @@ final class TransferHost implements AutoCloseable {
     final List<String> messages = new CopyOnWriteArrayList<>();
 
     TransferHost(Cluster cluster, String volume) {
-        Path state = cluster.directory().resolveSibling("host-" + volume);
+        this(cluster, volume, volume);
+    }
+
+    TransferHost(Cluster cluster, String volume, String name) {
+        Path state = cluster.directory().resolveSibling("host-" + name);
         var settings =
                 Map.of(
                         "KEELFS_STATE_DIR",
@@ -66,6 +85,7 @@ final class TransferHost implements AutoCloseable {
     TreeImport importer(FileSystem through, Call call, String to) {
         messages.clear();
         return new TreeImport(
+                stack,
                 through,
                 call,
                 to,
@@ -74,8 +94,36 @@ final class TransferHost implements AutoCloseable {
                 () -> Executors.newFixedThreadPool(16));
     }
 
-    void importStream(byte[] stream, String to) throws IOException {
-        importer(files, ROOT, to).fromStream(new ByteArrayInputStream(stream), false, false);
+    void importStream(byte[] stream, String to, ImportOption... options) throws IOException {
+        importer(files, ROOT, to).fromStream(new ByteArrayInputStream(stream), Set.of(options));
+    }
+
+    /**
+     * Each attempt dies later than the one before: from some call on, all its calls fail. The last
+     * run repeats a finished one.
+     */
+    void importWithInterruptions(byte[] stream, Call call, String to, Random random)
+            throws IOException {
+        for (int calls = random.nextInt(40); ; calls += 1 + random.nextInt(10 + calls)) {
+            var left = new AtomicInteger(calls);
+            FileSystem dying =
+                    new ForwardingFileSystem(files) {
+                        @Override
+                        protected Call admit(Call admitted) {
+                            FsException.require(left.getAndDecrement() > 0, Errno.EINTR, "killed");
+                            return admitted;
+                        }
+                    };
+            try {
+                importer(dying, call, to).fromStream(new ByteArrayInputStream(stream), Set.of());
+                break;
+            } catch (FsException e) {
+                assertEquals(Errno.EINTR, e.errno(), e.toString());
+            } catch (TransferException e) {
+                throw new AssertionError(messages.toString(), e);
+            }
+        }
+        importer(files, call, to).fromStream(new ByteArrayInputStream(stream), Set.of());
     }
 
     /**
@@ -98,6 +146,50 @@ final class TransferHost implements AutoCloseable {
             export.writeChangesTo(out, since, stack.snapshots());
         }
         return out.toByteArray();
+    }
+
+    /** Writes text into a file, which is created if necessary. Does not sync it. */
+    void write(String path, String text) {
+        var at = EntryPath.parse(path);
+        var volume = new Volume(files, ROOT);
+        InodeId parent = volume.makeDirectories(at.parent());
+        Attributes old = volume.lookup(parent, at.name());
+        InodeId inode =
+                (old != null
+                                ? old
+                                : files.makeNode(ROOT, parent, at.name(), 0100644, 0).attributes())
+                        .inode();
+        long handle = files.open(ROOT, inode, OpenFlags.WRITE_ONLY).handle();
+        new VolumeFile(files, ROOT, inode, handle)
+                .writeFully(0, ByteBuffer.wrap(EntryPath.bytes(text)));
+        files.release(ROOT, inode, handle, 0, false);
+    }
+
+    /** Restores a path in place, as root does. */
+    void restore(FileSystem through, String path, String snapshot, SnapshotValue undo) {
+        messages.clear();
+        var at = EntryPath.parse(path);
+        var order =
+                new RestoreOptions(
+                        VolumeSnapshots.named(stack.snapshots().list(false), snapshot),
+                        at,
+                        at,
+                        undo,
+                        false);
+        var old = new Volume(through, ROOT, find(".snapshots/" + snapshot).inode());
+        try (var restore =
+                new TreeRestore(
+                        stack,
+                        old,
+                        order,
+                        new TransferReport(messages::add, new TerminalLine()),
+                        Executors.newFixedThreadPool(4))) {
+            restore.run();
+        }
+    }
+
+    SnapshotValue snapshot(String name) {
+        return stack.snapshots().create(name).getSnapshot();
     }
 
     Attributes find(String path) {
@@ -141,7 +233,8 @@ final class TransferHost implements AutoCloseable {
                                     new StringJoiner(" ")
                                             .add(path)
                                             .add(Integer.toOctalString(file.stMode()))
-                                            .add(Long.toString(file.mtimeNs()));
+                                            .add(Long.toString(file.mtimeNs()))
+                                            .add("flags=" + file.flags());
                             line.add("links=" + file.linkCount())
                                     .add(firstPaths.computeIfAbsent(file.inode(), _ -> path));
                             line.add(withOwners ? file.uid() + ":" + file.gid() : "");
@@ -171,7 +264,7 @@ final class TransferHost implements AutoCloseable {
         return lines.toString();
     }
 
-    private byte[] read(Attributes file) {
+    byte[] read(Attributes file) {
         var bytes = new byte[Math.toIntExact(file.size())];
         long handle = files.open(ROOT, file.inode(), OpenFlags.READ_ONLY).handle();
         assertEquals(

@@ -17,7 +17,6 @@ import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
@@ -30,12 +29,9 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
-import org.keelfs.base.Errno;
-import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
 import org.keelfs.client.api.Call;
-import org.keelfs.client.api.FileSystem;
-import org.keelfs.client.api.ForwardingFileSystem;
+import org.keelfs.client.transfer.ImportOption;
 import org.keelfs.client.transfer.TransferException;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
@@ -306,8 +302,8 @@ final class TransferTest {
         tree.change(60);
         for (int round = 0; round < Integer.getInteger("keelfs.transfer.rounds", 12); round++) {
             byte[] stream = source.export("s" + round, round == 0 ? "" : "s" + (round - 1));
-            importWithInterruptions(stream, TransferHost.ROOT, "chain/root", random);
-            importWithInterruptions(stream, user, "chain/user", random);
+            target.importWithInterruptions(stream, TransferHost.ROOT, "chain/root", random);
+            target.importWithInterruptions(stream, user, "chain/user", random);
             String where = "seed %d, round %d".formatted(seed, round);
             assertEquals(
                     source.describe(".snapshots/s" + round, true),
@@ -319,36 +315,6 @@ final class TransferTest {
                     where);
             tree.change(1 + random.nextInt(25));
         }
-    }
-
-    /**
-     * Each attempt dies later than the one before: from some call on, all its calls fail. The last
-     * run repeats a finished one.
-     */
-    private void importWithInterruptions(byte[] stream, Call call, String to, Random random)
-            throws IOException {
-        for (int calls = random.nextInt(40); ; calls += 1 + random.nextInt(10 + calls)) {
-            var left = new AtomicInteger(calls);
-            FileSystem dying =
-                    new ForwardingFileSystem(target.files) {
-                        @Override
-                        protected Call admit(Call admitted) {
-                            FsException.require(left.getAndDecrement() > 0, Errno.EINTR, "killed");
-                            return admitted;
-                        }
-                    };
-            try {
-                target.importer(dying, call, to)
-                        .fromStream(new ByteArrayInputStream(stream), false, false);
-                break;
-            } catch (FsException e) {
-                assertEquals(Errno.EINTR, e.errno(), e.toString());
-            } catch (TransferException e) {
-                throw new AssertionError(target.messages.toString(), e);
-            }
-        }
-        target.importer(target.files, call, to)
-                .fromStream(new ByteArrayInputStream(stream), false, false);
     }
 
     @Test
@@ -371,7 +337,7 @@ final class TransferTest {
             small.files.unlink(TransferHost.ROOT, InodeId.ROOT, Name.of("gone"));
             var _ = small.stack.snapshots().create("b");
             run(
-                    "k export b --since a --volume small >$LOCAL/b.tar; tar -tf $LOCAL/b.tar 2>&1 | xargs | grep -qx './ ./link ./moved/ ./moved/large'");
+                    "k export b --since a --volume small >$LOCAL/b.tar; tar -tf $LOCAL/b.tar 2>&1 | xargs | grep -qx './ ./link ./moved/ ./moved/large ./'");
             byte[] toB = Files.readAllBytes(directory.resolve("b.tar"));
             assertTrue(toB.length <= 10_240, toB.length + " bytes");
             byte[] toC = small.export("c", "b");
@@ -382,12 +348,11 @@ final class TransferTest {
             InodeId copy = target.find("copy").inode();
             target.files.rename(
                     TransferHost.ROOT, copy, Name.of("gone"), copy, Name.of("aside"), 0);
-            assertRefused(toB, "gone is missing");
-            target.files.rename(
-                    TransferHost.ROOT, copy, Name.of("aside"), copy, Name.of("gone"), 0);
+            assertRefused(toB, "has changed since its last import");
+            target.importStream(whole, "copy", ImportOption.DELETE);
             assertThrows(
                     IOException.class,
-                    () -> target.importStream(Arrays.copyOf(toB, 4_000), "copy"));
+                    () -> target.importStream(Arrays.copyOf(toB, 5_000), "copy"));
             assertRefused(toC, "has an unfinished import of snapshot 'b'");
             target.importStream(toB, "copy");
             target.importStream(toC, "copy");
@@ -398,7 +363,7 @@ final class TransferTest {
             target.importStream(tar("0 foreign x"), "copy");
             assertRefused(toD, "is not a copy of a snapshot");
             target.importer(target.files, TransferHost.ROOT, "copy")
-                    .fromStream(new ByteArrayInputStream(toD), true, false);
+                    .fromStream(new ByteArrayInputStream(toD), Set.of(ImportOption.FORCE));
             aHugeSparseFileStaysSmall(small);
         }
     }
