@@ -10,6 +10,7 @@
 %global _build_id_links none
 %global _binary_payload w1.xzdio
 %global _binary_filedigest_algorithm 8
+%global version_file /usr/lib/keelfs/rpm-version
 %global upgrade_marker /run/keelfs-rpm-upgrade
 
 Name: keelfs
@@ -22,7 +23,7 @@ AutoReqProv: no
 Requires: %{keelfs_libraries}
 # Files are named where RHEL, Fedora and SUSE have them in different packages.
 Requires: bash, coreutils, findutils, fuse3, gawk, grep, sed, util-linux, /usr/bin/findmnt, /usr/bin/setpriv
-Requires(post): coreutils, (shadow-utils or shadow)
+Requires(post): coreutils, findutils, (shadow-utils or shadow)
 Requires(preun): util-linux, /usr/bin/findmnt
 # Only erasure coding needs ISA-L, which not every distribution has in its own repositories.
 Recommends: libisal.so.2()(64bit)
@@ -34,6 +35,7 @@ and `keelfs cluster join` adds a host to it.
 
 %install
 cp -a '%{keelfs_files}'/. '%{buildroot}'
+echo '%{version}' >'%{buildroot}%{version_file}'
 
 %files
 %config(noreplace) /etc/logrotate.d/keelfs
@@ -46,7 +48,7 @@ cp -a '%{keelfs_files}'/. '%{buildroot}'
 %doc /usr/share/doc/keelfs
 %doc /usr/share/man/man1/*
 
-# Each scriptlet translates its argument, the number of versions that stay installed, to the arguments of dpkg.
+# Each shell scriptlet translates its argument, the number of versions that stay installed, to the arguments of dpkg.
 %post
 # During an upgrade, the jars of the old version are still on the class path at this point, so the restart of servers
 # and mounts waits for the end of the transaction. Older versions of rpm do not report an upgrade there.
@@ -73,3 +75,14 @@ fi
 %postun
 if [ "$1" -eq 0 ]; then set -- remove; else set -- upgrade; fi
 %(cat '%{keelfs_debian}/postrm')
+
+# dnf installs an older package without the option that rpm asks for.
+%pre -p <lua>
+local file = io.open("%{version_file}")
+if file then
+    local installed = file:read("*l")
+    file:close()
+    if rpm.vercmp(installed, "%{version}") > 0 then
+        error("keelfs %{version} may not read the data of " .. installed .. ": to install it anyway, remove the package first")
+    end
+end

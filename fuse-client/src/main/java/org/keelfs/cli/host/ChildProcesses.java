@@ -3,6 +3,8 @@ package org.keelfs.cli.host;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -52,6 +54,10 @@ public final class ChildProcesses implements Services {
             return;
         }
         System.err.printf("starting %s (log: %s)%n", server.name(), logOf(server));
+        // A log may name users and their files.
+        Files.write(
+                logOf(server), new byte[0], StandardOpenOption.CREATE, StandardOpenOption.APPEND);
+        Files.setPosixFilePermissions(logOf(server), PosixFilePermissions.fromString("rw-------"));
         Process process =
                 new ProcessBuilder(
                                 Launcher.SCRIPT,

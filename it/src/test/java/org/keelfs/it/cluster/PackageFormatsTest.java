@@ -147,6 +147,8 @@ final class PackageFormatsTest {
             systemctl is-enabled keelfs-metadata keelfs-node@1 keelfs-backup.timer
             grep -x '# changed' /etc/logrotate.d/keelfs
             test -z "$(rpm -V --nodeps --noconfig keelfs)"
+            fails 'may not read the data' rpm -U --oldpackage --nodeps /older.rpm
+            test "$(rpm -q keelfs)" = "$(rpm -qp /keelfs.rpm)"
             echo after >&3
             # Debian's rpm has the plugin that runs scriptlets in their own mount namespace.
             fails 'unmount all volumes' rpm -e keelfs

@@ -218,13 +218,24 @@ final class PackageTest {
             (set +x; cd /data && while [ ! -e /stop ]; do echo line >>log; sleep 0.02; done; wc -l <log >/lines) &
             writer=$!
             sleep 1
+            # An upgrade closes the logs of earlier releases.
+            test "$(stat -c %a /var/log/keelfs{,/mount-data.log} | xargs)" = '750 600'
+            chmod -R a+rX /var/log/keelfs
             dpkg -i /keelfs.deb | tee /installed
+            test "$(stat -c %a /var/log/keelfs{,/mount-data.log} | xargs)" = '750 600'
             grep '^restarted /data: ' /installed
             grep -q 'aot/mount.aot$' /proc/$(pgrep -f 'java.* mount main /data')/maps
             keelfs status --wait-nodes 3 --heard --timeout 60
             grep -q 'aot/metadata-server.aot$' /proc/$(systemctl show --value --property MainPID keelfs-metadata)/maps
             ls -lR /data >/dev/null
             if umount /data; then exit 1; fi
+            # The scripts of an earlier release agree to a downgrade.
+            mkdir -p /earlier/DEBIAN
+            dpkg-deb --field /keelfs.deb | sed 's/^Version: .*/Version: 0.0.1/' >/earlier/DEBIAN/control
+            echo '#!/bin/sh' | install /dev/stdin /earlier/DEBIAN/prerm
+            dpkg-deb --build /earlier /earlier.deb
+            if dpkg -i /earlier.deb; then exit 1; fi
+            dpkg-query --show --showformat='${Status}' keelfs | grep -x 'install ok installed'
             if dpkg -r keelfs; then exit 1; fi
             touch /stop
             wait $writer
