@@ -1,5 +1,8 @@
 package org.keelfs.join;
 
+import org.keelfs.security.tls.Role;
+import org.keelfs.security.tls.PeerIdentity;
+import java.security.cert.CertificateException;
 import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -160,12 +163,13 @@ public final class CertificateRenewer implements AutoCloseable {
             }
             left = Duration.between(Instant.now(), end);
             Duration whole = Duration.between(certificate.getNotBefore().toInstant(), end);
-            if (left.multipliedBy(3).compareTo(whole) < 0) {
+            // Certificates of releases before 0.4.0 lack this name.
+ boolean lacksName = identity.self().role() == Role.METADATA && !PeerIdentity.hasMetadataDnsName(certificate);
+ if (lacksName || left.multipliedBy(3).compareTo(whole) < 0) {
                 renew(identity);
                 return PAUSE_MIN_MS;
             }
-        } catch (IOException | RuntimeException e) {
-            if (left.compareTo(ALARMING) < 0) {
+        } catch (IOException | CertificateException | RuntimeException e) { if (left.compareTo(ALARMING) < 0) {
                 LOG.warn(
                         "The certificate {} expires in {} h and is not renewed: {}",
                         file,

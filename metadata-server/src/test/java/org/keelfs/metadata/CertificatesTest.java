@@ -9,6 +9,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.CookieManager;
+import java.net.Socket;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -16,6 +17,7 @@ import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.KeyStore;
+import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -23,6 +25,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLSocket;
 import javax.net.ssl.TrustManagerFactory;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AutoClose;
@@ -236,13 +239,7 @@ final class CertificatesTest {
                         Rpcs.DASHBOARD,
                         DashboardRequest.getDefaultInstance(),
                         DashboardReply.parser());
-        var trusted = KeyStore.getInstance("PKCS12");
-        trusted.load(null, null);
-        trusted.setCertificateEntry("ca", server.authority().certificate());
-        var trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
-        trust.init(trusted);
-        var tls = SSLContext.getInstance("TLS");
-        tls.init(null, trust.getTrustManagers(), null);
+        SSLContext tls = trusting(server.authority().certificate());
         var builder = HttpClient.newBuilder().sslContext(tls).cookieHandler(new CookieManager());
         try (HttpClient browser = builder.build()) {
             assertEquals(200, get(browser, link, "/login?token=" + link.getToken()));
@@ -252,6 +249,50 @@ final class CertificatesTest {
             assertEquals(401, get(browser, link, "/"));
             assertEquals(401, get(browser, link, "/metrics"));
         }
+    }
+
+    @Test
+    void prometheusGetsTheCertificateOfTheClusterEvenIfBrowsersGetAnother() throws Exception {
+        Path other = directory.resolve("other");
+        var _ = CertificateAuthority.create(other).issue("web", Role.NODE, List.of());
+        server.changed.put("dashboard-cert", other.resolve("web.crt").toString());
+        server.changed.put("dashboard-key", other.resolve("web.key").toString());
+        server.restart();
+        int port =
+                TestServer.call(
+                                server.connect("admin2", Role.ADMIN),
+                                Rpcs.DASHBOARD,
+                                DashboardRequest.getDefaultInstance(),
+                                DashboardReply.parser())
+                        .getPort();
+        shakeHands(port, "localhost", TlsIdentity.readCertificate(other.resolve("ca.crt")));
+        shakeHands(port, "metadata.keelfs.internal", server.authority().certificate());
+    }
+
+    /** Throws unless the server has a certificate of this CA for this name. */
+    private static void shakeHands(int port, String name, X509Certificate ca) throws Exception {
+        try (var plain = new Socket("127.0.0.1", port);
+                var socket =
+                        (SSLSocket)
+                                trusting(ca)
+                                        .getSocketFactory()
+                                        .createSocket(plain, name, port, true)) {
+            var parameters = socket.getSSLParameters();
+            parameters.setEndpointIdentificationAlgorithm("HTTPS");
+            socket.setSSLParameters(parameters);
+            socket.startHandshake();
+        }
+    }
+
+    private static SSLContext trusting(X509Certificate ca) throws Exception {
+        var trusted = KeyStore.getInstance("PKCS12");
+        trusted.load(null, null);
+        trusted.setCertificateEntry("ca", ca);
+        var trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
+        trust.init(trusted);
+        var tls = SSLContext.getInstance("TLS");
+        tls.init(null, trust.getTrustManagers(), null);
+        return tls;
     }
 
     private static int get(HttpClient browser, DashboardReply link, String page) throws Exception {

@@ -546,7 +546,11 @@ public final class CertificateAuthority {
                 Extension.authorityKeyIdentifier,
                 false,
                 extensions.createAuthorityKeyIdentifier(certificate));
-        builder.addExtension(Extension.subjectAlternativeName, false, names);
+        var all = new LinkedHashSet<>(List.of(names.getNames()));
+        if (role == Role.METADATA) {
+            all.add(new GeneralName(GeneralName.dNSName, PeerIdentity.METADATA_DNS_NAME));
+        }
+        builder.addExtension(Extension.subjectAlternativeName, false, new GeneralNames(all.toArray(GeneralName[]::new)));
         return sign(builder, key);
     }
 

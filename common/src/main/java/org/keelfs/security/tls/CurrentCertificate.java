@@ -1,5 +1,10 @@
 package org.keelfs.security.tls;
 
+import javax.net.ssl.SNIHostName;
+import javax.net.ssl.ExtendedSSLSession;
+import javax.net.ssl.SSLSession;
+import javax.net.ssl.SSLSocket;
+import java.util.List;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.Socket;
@@ -28,15 +33,25 @@ import org.jspecify.annotations.Nullable;
  */
 public final class CurrentCertificate extends X509ExtendedKeyManager {
     private static final String ALIAS = "server";
+ private static final String OTHER_ALIAS = "other";
 
     private final Supplier<TlsIdentity> identity;
+    private final @Nullable ForeignCertificate other;
+
+    /** A certificate from another CA. */
+    private record ForeignCertificate(List<X509Certificate> chain, PrivateKey key) {}
 
     /**
      * @param identity supplies the server's current identity, because its certificate is renewed
      *     from time to time
      */
     public CurrentCertificate(Supplier<TlsIdentity> identity) {
+        this(identity, null);
+    }
+
+    private CurrentCertificate(Supplier<TlsIdentity> identity, @Nullable ForeignCertificate other) {
         this.identity = identity;
+        this.other = other;
     }
 
     /** TLS for connections that the server accepts. */
@@ -47,33 +62,24 @@ public final class CurrentCertificate extends X509ExtendedKeyManager {
     }
 
     /**
-     * Returns a server TLS context with a certificate from any CA. Both files are PEM, and the
-     * chain begins with the server's certificate.
+     * Returns a TLS context that presents a certificate from any CA instead, except to callers that ask for {@link PeerIdentity#METADATA_DNS_NAME}. Both files are PEM, and the chain begins with the server's certificate.
      */
-    public static SSLContext context(Path chain, Path key)
-            throws GeneralSecurityException, IOException {
-        Certificate[] certificates;
+    public SSLContext context(Path chain, Path key) throws GeneralSecurityException, IOException {
+        X509Certificate[] certificates;
         try (InputStream in = Files.newInputStream(chain)) {
             certificates =
                     CertificateFactory.getInstance("X.509")
                             .generateCertificates(in)
-                            .toArray(Certificate[]::new);
+                            .toArray(X509Certificate[]::new);
         }
         if (certificates.length == 0) {
             throw new IOException(chain + " has no certificate");
         }
-        KeyStore store = KeyStore.getInstance(TlsContexts.KEY_STORE);
-        store.load(null, null);
         PrivateKey own = TlsIdentity.readKey(key, certificates[0].getPublicKey().getAlgorithm());
         if (!isKeyOf(own, certificates[0])) {
             throw new IOException(key + " is not the key of " + chain);
         }
-        store.setKeyEntry(ALIAS, own, new char[0], certificates);
-        var keys = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
-        keys.init(store, new char[0]);
-        SSLContext tls = SSLContext.getInstance("TLSv1.3");
-        tls.init(keys.getKeyManagers(), null, null);
-        return tls;
+        return new CurrentCertificate(identity, new ForeignCertificate(List.of(certificates), own)).context();
     }
 
     private static boolean isKeyOf(PrivateKey key, Certificate certificate)
@@ -93,13 +99,20 @@ public final class CurrentCertificate extends X509ExtendedKeyManager {
     @Override
     public @Nullable String chooseServerAlias(
             String keyType, Principal @Nullable [] issuers, Socket socket) {
-        return keyType.equals("EC") ? ALIAS : null;
+        return choose(keyType, ((SSLSocket) socket).getHandshakeSession());
     }
 
     @Override
     public @Nullable String chooseEngineServerAlias(
             String keyType, Principal @Nullable [] issuers, SSLEngine engine) {
-        return keyType.equals("EC") ? ALIAS : null;
+        return choose(keyType, engine.getHandshakeSession());
+    }
+
+    private @Nullable String choose(String keyType, SSLSession handshake) {
+        if (other == null || ((ExtendedSSLSession) handshake).getRequestedServerNames().contains(new SNIHostName(PeerIdentity.METADATA_DNS_NAME))) {
+            return keyType.equals("EC") ? ALIAS : null;
+        }
+        return keyType.equals(other.chain.getFirst().getPublicKey().getAlgorithm()) ? OTHER_ALIAS : null;
     }
 
     @Override
@@ -109,13 +122,16 @@ public final class CurrentCertificate extends X509ExtendedKeyManager {
 
     @Override
     public X509Certificate[] getCertificateChain(String alias) {
-        TlsIdentity present = identity.get();
+        if (other != null && alias.equals(OTHER_ALIAS)) {
+ return other.chain.toArray(X509Certificate[]::new);
+ }
+ TlsIdentity present = identity.get();
         return new X509Certificate[] {present.certificate(), present.authority()};
     }
 
     @Override
     public PrivateKey getPrivateKey(String alias) {
-        return identity.get().key();
+        return other != null && alias.equals(OTHER_ALIAS) ? other.key : identity.get().key();
     }
 
     @Override

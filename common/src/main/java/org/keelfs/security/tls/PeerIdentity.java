@@ -41,6 +41,11 @@ public record PeerIdentity(
         Set<String> volumes,
         String account,
         boolean setsQuotas) {
+    /**
+     * The DNS name in the certificates of all metadata servers, and in no others. Programs that do not know roles, such as Prometheus, can tell such a server from a storage node only by it.
+     */
+    public static final String METADATA_DNS_NAME = "metadata.keelfs.internal";
+
     /** The subject alternative name that grants {@link #setsQuotas}. */
     public static final String QUOTAS = "keelfs:quotas";
 
@@ -162,6 +167,12 @@ public record PeerIdentity(
             volumes.add(URLDecoder.decode(encoded, StandardCharsets.UTF_8));
         }
         return volumes;
+    }
+
+    /** Whether a certificate has the name {@link #METADATA_DNS_NAME}. */
+    public static boolean hasMetadataDnsName(X509Certificate certificate) throws CertificateException {
+        Collection<List<?>> names = certificate.getSubjectAlternativeNames();
+        return names != null && names.stream().anyMatch(name -> name.get(1).equals(METADATA_DNS_NAME));
     }
 
     /** The alternative names that begin with a prefix, without the prefix. */

@@ -1,5 +1,7 @@
 package org.keelfs.cli.admin;
 
+import org.keelfs.security.tls.PeerIdentity;
+import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -50,11 +52,13 @@ public final class DashboardCommand implements Callable<Integer> {
                             authorization:
                               credentials: %s
                             tls_config:
-                              insecure_skip_verify: true # or ca_file: a copy of pki/ca.crt
+                              server_name: %s
+                              ca: |
+                        %s
                             static_configs:
                               - targets: ["%s"]
                         """,
-                        reply.getMetricsToken(), String.join("\", \"", targets(server, address)));
+                        reply.getMetricsToken(), PeerIdentity.METADATA_DNS_NAME, Files.readString(admin.load().ca()).indent(8).stripTrailing(), String.join("\", \"", targets(server, address)));
             }
             return ExitCode.OK;
         }

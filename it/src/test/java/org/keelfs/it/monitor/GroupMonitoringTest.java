@@ -63,6 +63,8 @@ final class GroupMonitoringTest {
                     .members()
                     .forEach(name -> assertHas(address(cluster, name), prometheus));
 
+            assertOnlyMetadataServersAreTrusted(cluster, prometheus, address(cluster, first));
+
             cluster.kill9(first);
             String leader = address(cluster, cluster.servers().leaderAfter(first));
             String unresponsive = "keelfs_metadata_member_up{server=\"" + first + "\"} 0.0";
@@ -82,6 +84,29 @@ final class GroupMonitoringTest {
             assertHas("keelfs_metadata_leader 0.0", get(follower, "/metrics", ""));
             assertHas("follower", cluster.admin("metadata", "list").orThrow());
         }
+    }
+
+    /** Verifies certificates with the printed CA and name, as Prometheus does. */
+    private void assertOnlyMetadataServersAreTrusted(
+            Cluster cluster, String prometheus, String address) {
+        String script =
+                """
+            sed -n '/BEGIN CERT/,/END CERT/s/^ *//p' <<<"$PRINTED" >printed.crt
+            name=$(sed -n 's/^ *server_name: //p' <<<"$PRINTED")
+            check="-CAfile printed.crt -verify_hostname $name"
+            openssl s_client $check -verify_return_error -servername $name -connect %s </dev/null >/dev/null
+            openssl verify $check '%s' 2>&1 || true
+            """
+                        .formatted(
+                                address,
+                                cluster.config("node1")
+                                        .resolveSibling(
+                                                ConfigFiles.setting(
+                                                        cluster.config("node1"), "cert")));
+        assertHas(
+                "hostname mismatch",
+                Shell.bash(directory, Map.of("PRINTED", prometheus), "set -e; " + script, SHELL)
+                        .orThrow());
     }
 
     /** A server logs an error when SIGHUP finds no certificate. */
