@@ -1,5 +1,11 @@
 package org.keelfs.cli.files;
 
+import org.keelfs.client.transfer.LocalAcls;
+import java.nio.file.attribute.PosixFileAttributeView;
+import java.nio.file.attribute.PosixFileAttributes;
+import java.nio.file.FileSystemException;
+import java.nio.file.LinkOption;
+import java.io.IOException;
 import java.io.FileOutputStream;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
@@ -35,7 +41,8 @@ import picocli.CommandLine.Parameters;
         footer = "%nExample: keelfs get docs/report.pdf report.pdf",
         description =
                 "Copies a file out of a volume, without a mount. The copy appears"
-                        + " atomically once it is complete.")
+                        + " atomically once it is complete, and keeps the owner, mode and ACL of"
+ + " a file that it replaces.")
 public final class GetCommand implements Callable<Integer> {
     @Mixin VolumeSession.Options options = new VolumeSession.Options();
 
@@ -129,14 +136,41 @@ public final class GetCommand implements Callable<Integer> {
                     FileChannel.open(
                             beside,
                             Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE),
-                            permissions(session.files().attributes(name).mode()))) {
+                            permissions(Files.exists(to) ? 0600 : session.files().attributes(name).mode()))) {
                 copy(session, out);
+                if (Files.exists(to)) {
+                    inheritPermissions(beside, to);
+                }
                 // Otherwise a power cut could leave neither the old file nor the new one.
                 out.force(true);
             }
             Files.move(beside, to, StandardCopyOption.REPLACE_EXISTING);
         } finally {
             Files.deleteIfExists(beside);
+        }
+    }
+
+    /** Gives a copy the owner, group, ACL and mode of the file that it will replace. */
+    private void inheritPermissions(Path copy, Path older) throws IOException {
+        PosixFileAttributes wanted = Files.readAttributes(older, PosixFileAttributes.class);
+        var view = Files.getFileAttributeView(copy, PosixFileAttributeView.class, LinkOption.NOFOLLOW_LINKS);
+        PosixFileAttributes now = view.readAttributes();
+        byte[] acl = LocalAcls.read(older);
+        try {
+            if (!now.owner().equals(wanted.owner())) {
+                view.setOwner(wanted.owner());
+            }
+            if (!now.group().equals(wanted.group())) {
+                view.setGroup(wanted.group());
+            }
+        } catch (FileSystemException _) {
+            if (!now.owner().equals(wanted.owner()) || acl != null || VolumeFiles.groupMatters((int) Files.getAttribute(older, "unix:mode"))) {
+                throw new CliException(ExitCode.IN_USE, file + VolumeFiles.OWNER_NOT_KEPT);
+            }
+        }
+        LocalAcls.write(copy, acl);
+        if (acl == null && !now.permissions().equals(wanted.permissions())) {
+            view.setPermissions(wanted.permissions());
         }
     }
 

@@ -36,8 +36,8 @@ import picocli.CommandLine.Parameters;
         footer = "%nExample: keelfs put report.pdf docs/report.pdf",
         description =
                 "Copies a file into a volume, without a mount. The file appears atomically"
-                        + " once it is durable, replacing any existing file. Missing directories are"
-                        + " created.")
+                        + " once it is durable, and keeps the owner, mode and ACL of a file that it"
+ + " replaces. Missing directories are created.")
 public final class PutCommand implements Callable<Integer> {
     @Mixin VolumeSession.Options options = new VolumeSession.Options();
 

@@ -47,7 +47,6 @@ import picocli.CommandLine.Option;
  * the user who runs the command. Closing it flushes all changes.
  */
 public final class VolumeSession implements AutoCloseable {
-    private static final int UMASK = 022;
 
     private final ClientStack stack;
     private final Call call;
@@ -299,7 +298,7 @@ public final class VolumeSession implements AutoCloseable {
     private VolumeSession(ClientStack stack) throws IOException {
         this.stack = stack;
         int pid = Math.toIntExact(ProcessHandle.current().pid());
-        this.call = new Call(caller(), pid, UMASK, true);
+        this.call = new Call(caller(), pid, Integer.parseInt(ownStatus("Umask"), 8), true);
         this.files = new VolumeFiles(stack.fileSystem(), call);
         this.devices = stack.devices(call);
     }
@@ -394,16 +393,20 @@ public final class VolumeSession implements AutoCloseable {
     /** The user of this command. */
     private static Caller caller() throws IOException {
         Owner user = Owner.ofThisProcess();
+        Stream<String> groups =
+                Stream.of(ownStatus("Groups").split("\\s+")).filter(group -> !group.isEmpty());
+        return new Caller(
+                user.uid(), user.gid(), groups.mapToInt(Integer::parseUnsignedInt).toArray());
+    }
+
+    /** A field of proc_pid_status(5). */
+    private static String ownStatus(String field) throws IOException {
         for (String line : Files.readAllLines(Path.of("/proc/self/status"))) {
-            if (line.startsWith("Groups:")) {
-                Stream<String> groups = Stream.of(line.split("\\s+")).skip(1);
-                return new Caller(
-                        user.uid(),
-                        user.gid(),
-                        groups.mapToInt(Integer::parseUnsignedInt).toArray());
+            if (line.startsWith(field + ":")) {
+                return line.substring(field.length() + 1).strip();
             }
         }
-        throw new IOException("/proc/self/status names no groups");
+        throw new IOException("/proc/self/status has no field " + field);
     }
 
     @Override

@@ -1,5 +1,6 @@
 package org.keelfs.client.transfer;
 
+import org.jspecify.annotations.Nullable;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.FunctionDescriptor;
@@ -73,6 +74,8 @@ final class LocalFiles {
         IOCTL(true),
         LLISTXATTR(false),
         LGETXATTR(false),
+LSETXATTR(true),
+LREMOVEXATTR(true),
         GETPWNAM(false),
         GETGRNAM(false),
         STRERROR(false);
@@ -303,6 +306,25 @@ final class LocalFiles {
                 }
             }
             return xattrs;
+        }
+    }
+
+    /** Returns null if the file has no such xattr. */
+    static byte @Nullable [] getXattr(String path, String key) throws LocalException {
+        try (Arena arena = Arena.ofConfined()) {
+            MemorySegment value = arena.allocate(Xattrs.VALUE_BYTES_MAX);
+            long length = call(arena, CFunction.LGETXATTR, text(arena, path), text(arena, key), value.address(), value.byteSize());
+            return length == -Errno.ENODATA.number() || length == -Errno.EOPNOTSUPP.number() ? null : value.asSlice(0, checked(length)).toArray(ValueLayout.JAVA_BYTE);
+        }
+    }
+
+    /** Sets an xattr, or removes it if the value is null. */
+    static void setXattr(String path, String key, byte @Nullable [] value) throws LocalException {
+        try (Arena arena = Arena.ofConfined()) {
+            long file = text(arena, path);
+            long name = text(arena, key);
+            checked(value == null ? call(arena, CFunction.LREMOVEXATTR, file, name)
+              : call(arena, CFunction.LSETXATTR, file, name, arena.allocateFrom(ValueLayout.JAVA_BYTE, value).address(), value.length));
         }
     }
 

@@ -1,5 +1,8 @@
 package org.keelfs.client.volume;
 
+import org.keelfs.client.api.AttributeChange;
+import org.keelfs.namespace.Acl;
+import org.jspecify.annotations.Nullable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ReadableByteChannel;
@@ -30,6 +33,9 @@ import org.keelfs.model.Name;
  * follow symbolic links. Used by one thread.
  */
 public final class VolumeFiles {
+    /** The end of the message if a copy would take a file away from its owner or its group. */
+    public static final String OWNER_NOT_KEPT = " exists, and you may not give a new file its owner and group: remove it first";
+
     private static final int BLOCK_BYTES = 1 << 20;
     private static final int O_RDONLY = 0;
 
@@ -140,7 +146,7 @@ public final class VolumeFiles {
      * Stores a file, creating its directories if necessary. The file gets its name only when all of
      * it is durable, and then replaces any older file.
      *
-     * @param mode permission bits of the file
+     * @param mode permission bits of the file, unless it inherits those of an older one
      */
     public void createAtomically(String path, int mode, FileFiller filler) throws IOException {
         List<Name> components = components(path);
@@ -164,9 +170,61 @@ public final class VolumeFiles {
         // The missing directories can be created last, because they would pass on the same group
         // and default ACL.
         try (VolumeFile file = volume.createUnnamed(parent, mode)) {
+            // The first call refuses before a long copy. The second one sees what has changed since.
+            inheritPermissions(file.inode(), parent, missing, path);
             filler.fill(file);
+            inheritPermissions(file.inode(), parent, missing, path);
             file.fsync();
             nameBelow(file.inode(), parent, missing, path);
+        }
+    }
+
+    /**
+     * Gives a file the owner, group, ACL and mode of the regular file that it will replace, if there is one.
+     */
+    private void inheritPermissions(InodeId file, InodeId parent, List<Name> rest, String path) {
+        if (rest.size() > 1 || !(volume.lookup(parent, rest.getFirst()) instanceof Attributes older) || !older.isRegular()) {
+            return;
+        }
+        byte[] acl = aclOf(older.inode());
+        Attributes now = volume.attributes(file);
+        try {
+            if (now.uid() != older.uid() || now.gid() != older.gid()) {
+                var _ = files.setAttributes(call, file, AttributeChange.ofOwner(older.uid(), older.gid()));
+            }
+        } catch (FsException e) {
+            if (e.errno() != Errno.EPERM) {
+                throw e;
+            }
+            if (now.uid() != older.uid() || acl != null || groupMatters(older.mode())) {
+                throw new FsException(Errno.EEXIST, path + OWNER_NOT_KEPT);
+            }
+        }
+        if (acl != null) {
+            files.setXattr(call, file, Acl.ACCESS, acl, 0, false);
+            return;
+        }
+        if (aclOf(file) != null) {
+            files.removeXattr(call, file, Acl.ACCESS);
+        }
+        if (now.mode() != (older.mode() & 0777)) {
+            volume.chmod(file, older.mode() & 0777);
+        }
+    }
+
+    /** Whether a mode gives the members of the file's group other permissions than everybody. */
+    public static boolean groupMatters(int mode) {
+        return ((mode >> 3) & 7) != (mode & 7);
+    }
+
+    private byte @Nullable [] aclOf(InodeId file) {
+        try {
+            return files.getXattr(call, file, Acl.ACCESS);
+        } catch (FsException e) {
+            if (e.errno() == Errno.ENODATA) {
+                return null;
+            }
+            throw e;
         }
     }
 
