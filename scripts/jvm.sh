@@ -23,6 +23,23 @@ serves_mount() {
     done
 }
 
+# hide_token ARGUMENT...: if the command line of keelfs has a token, which all users of the host could read there,
+# replaces this process by one that has the token on a descriptor.
+hide_token() {
+    local words i fd
+    case "${1:-} ${2:-}" in
+        "login "* | "doctor "*) words=1 ;;
+        "cluster join" | "volume accept") words=2 ;;
+        *) return 0 ;;
+    esac
+    for ((i = words + 1; i <= $#; i++)); do
+        if [[ "${!i}" =~ (^keelfs-[[:alnum:]_-]{64,}|:keelfs-[[:alnum:]_-]{32,})$ ]]; then
+            exec {fd}<<<"${!i}"
+            exec "$BASH" "$0" "${@:1:words}" "--token-file=/dev/fd/$fd" "${@:words+1:i-words-1}" "${@:i+1}"
+        fi
+    done
+}
+
 # jvm_part ARGUMENT...: prints the part of Keelfs whose flags a command gets.
 jvm_part() {
     case "${1:-}" in

@@ -15,6 +15,7 @@ import org.keelfs.cli.doctor.Diagnostic.Result;
 import org.keelfs.cli.host.ConfigFiles;
 import org.keelfs.cli.host.InstallPaths;
 import org.keelfs.cli.host.LoginFiles;
+import org.keelfs.cli.host.SecretInput;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.JsonOption;
@@ -37,7 +38,7 @@ import picocli.CommandLine.Parameters;
  */
 @Command(
         name = "doctor",
-        footer = "%nExample: keelfs doctor TOKEN --node /disk1",
+        footer = "%nExample: keelfs doctor --token-file - --node /disk1",
         description = {
             "Checks this host and its connections, and suggests a fix for each problem.",
             "Checks /dev/fuse, the kernel, free space, certificates, the clock, and TLS connections to each metadata server and storage node.",
@@ -50,6 +51,12 @@ public final class DoctorCommand implements Callable<Integer> {
             description =
                     "A token for joining or logging in. The servers that it names are checked, and it is not used up.")
     @Nullable String token;
+
+    @Option(
+            names = "--token-file",
+            paramLabel = "FILE",
+            description = "File with the token" + SecretInput.SOURCES)
+    @Nullable Path tokenFile;
 
     @Option(
             names = "--node",
@@ -74,9 +81,12 @@ public final class DoctorCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws Exception {
-        JoinToken invitation = token == null ? null : decode(token);
+        JoinToken invitation =
+                token == null && tokenFile == null
+                        ? null
+                        : decode(SecretInput.token(token, tokenFile));
         // Joining creates the directory.
-        if (dir != null && !Files.isDirectory(dir) && (token == null || Files.exists(dir))) {
+        if (dir != null && !Files.isDirectory(dir) && (invitation == null || Files.exists(dir))) {
             throw new CliException(ExitCode.USAGE, dir + " is not a directory");
         }
         InstallPaths paths = InstallPaths.of(dir);
@@ -151,7 +161,7 @@ public final class DoctorCommand implements Callable<Integer> {
                     Diagnostic.failed(
                             "config login",
                             "login.yaml in " + login.directory() + " is missing or damaged",
-                            "Run `keelfs login TOKEN`"));
+                            "Run `keelfs login --token-file -`"));
         }
     }
 

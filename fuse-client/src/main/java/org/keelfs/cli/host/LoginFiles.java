@@ -103,7 +103,8 @@ public record LoginFiles(Path directory) {
         String address = ConfigFiles.setting(settings(), "address");
         if (address.isEmpty()) {
             throw new CliException(
-                    ExitCode.USAGE, "nobody has logged in here yet: run `keelfs login TOKEN`");
+                    ExitCode.USAGE,
+                    "nobody has logged in here yet: run `keelfs login --token-file -`");
         }
         return LoginToken.decode(address);
     }

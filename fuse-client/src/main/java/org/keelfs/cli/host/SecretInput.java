@@ -33,14 +33,15 @@ public final class SecretInput {
     /**
      * Reads one line.
      *
-     * @param file the file to read, or "-" for standard input. If null, reads from the terminal, or
-     *     from standard input if there is no terminal
+     * @param file the file to read. If null or "-", reads from the terminal, or from standard input
+     *     if there is no terminal
      * @param what name of the secret, for the prompt
      */
     public static byte[] read(@Nullable Path file, String what) throws IOException {
         Console terminal = System.console();
         byte[] line;
-        if (file == null && terminal != null) {
+        boolean isInput = file == null || file.toString().equals("-");
+        if (isInput && terminal != null) {
             char[] typed = terminal.readPassword("%s: ", what);
             line = typed == null ? new byte[0] : new String(typed).getBytes(StandardCharsets.UTF_8);
         } else if (file == null || file.toString().equals("-")) {

@@ -25,7 +25,7 @@ import picocli.CommandLine.Parameters;
 /** The command {@code keelfs login}. */
 @Command(
         name = "login",
-        footer = "%nExample: keelfs login TOKEN",
+        footer = "%nExample: keelfs login --token-file -",
         description = {
             "Logs you in on this device. The first login sets your password.",
             "`put`, `get`, `ls`, `mount` and `block` then work without options. A login lasts 30 days. Any use in its last 10 days renews it."

@@ -61,7 +61,8 @@ final class TokenOptions {
                     .setWallet(ByteString.copyFrom(secret.encrypt(wallet.build().toByteArray())));
             ChangePeopleReply reply = server.changeUsers(request);
             System.err.printf(
-                    "%s runs `keelfs login` with this token within 7 days:%n", request.getName());
+                    "%s runs `keelfs login --token-file -`, and enters this token within 7 days:%n",
+                    request.getName());
             System.out.println(
                     LoginToken.of(request.getName(), reply, server.host(), token).encoded());
         }

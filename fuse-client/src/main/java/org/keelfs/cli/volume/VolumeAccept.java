@@ -31,8 +31,7 @@ final class VolumeAccept implements Callable<Integer> {
     @Parameters(
             arity = "0..1",
             paramLabel = "TOKEN",
-            description =
-                    "From `keelfs volume grant`. Other users of this host can see a command line; without TOKEN the command asks for it.")
+            description = "From `keelfs volume grant`; default: ask for it.")
     @Nullable String token;
 
     @Option(

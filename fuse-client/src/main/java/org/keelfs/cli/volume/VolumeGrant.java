@@ -67,7 +67,7 @@ final class VolumeGrant implements Callable<Integer> {
             }
             var _ = server.changeUsers(request);
             System.err.printf(
-                    "%s runs `keelfs volume accept` with this token%s:%n",
+                    "%s runs `keelfs volume accept`, and enters this token%s:%n",
                     user, role == null ? ", and needs a role in the volume" : "");
             System.out.println(volume + ":" + grant.secret().getPassword());
         }
@@ -103,7 +103,7 @@ final class VolumeGrant implements Callable<Integer> {
             }
         }
         System.err.printf(
-                "%s runs `keelfs volume accept` with this token. Send it over a private channel:%n",
+                "%s runs `keelfs volume accept`, and enters this token. Send it over a private channel:%n",
                 user);
         System.out.println(volume + ":" + secret.text());
         return ExitCode.OK;

@@ -537,6 +537,61 @@ final class CommandLineTest {
     }
 
     @Test
+    void putAndBatchObeyTheUmask() {
+        String made =
+                "umask 077; echo x | $K put $D - masked/put; echo 'mkdir masked/batch' | $K batch $D - >/dev/null; stat -c %a masked masked/put masked/batch";
+        assertEquals("700\n600\n700\n", withKeelfs(made));
+    }
+
+    @Test
+    void putAndGetKeepThePermissionsOfTheFileThatTheyReplace() {
+        String copies =
+                """
+            mkdir kept $L/kept; echo new >kept/source; chmod 666 kept/source
+            for d in kept $L/kept; do
+                echo old | tee $d/plain >$d/listed
+                chown 1000:1001 $d/plain $d/listed; chmod 640 $d/plain; setfacl -m u:7:rw,g::-,o::- $d/listed
+                setfacl -d -m u:8:rwx $d
+            done
+            show() { getfacl -np {.,$L}/kept/{plain,listed}; }
+            show >$L/before
+            for f in plain listed; do $K put $D kept/source kept/$f; $K get $D kept/source $L/kept/$f; done
+            show | diff $L/before - || true
+            cat {.,$L}/kept/{plain,listed}
+            """;
+        assertEquals("new\n".repeat(4), withKeelfs(copies));
+    }
+
+    @Test
+    void putAndGetTakeNoFileAwayFromItsOwner() {
+        String copies = """
+            mkdir -m 777 owned; echo old | tee owned/file >$L/owned; echo new >owned/source
+            chown 1000:1000 owned/file $L/owned; chmod 666 owned/file $L/owned
+            setpriv --bounding-set -chown $K get $D owned/source $L/owned 2>/dev/null || echo $?
+            export XDG_CONFIG_HOME=$L/guest
+            token=$($K user add guest --volume main $D 2>/dev/null)
+            $K role grant guest main writer $D >/dev/null 2>&1
+            echo 'long enough' | $K login $token 2>/dev/null
+            $K put owned/source owned/file 2>/dev/null || echo $?
+            cat owned/file $L/owned*
+            """;
+        assertEquals("6\n6\nold\nold\n", withKeelfs(copies));
+    }
+
+    @Test
+    void aTokenLeavesTheProcessList() {
+        String waiting =
+                """
+            token=$($K user add listed $D 2>/dev/null); mkfifo $L/password
+            XDG_CONFIG_HOME=$L/listed $K login $token --password-file $L/password 2>$L/said &
+            exec 3>$L/password
+            grep -cF -- "${token#*:}" /proc/$!/cmdline || true
+            echo 'long enough' >&3; wait $!; grep -o 'logged in as listed' $L/said
+            """;
+        assertEquals("0\nlogged in as listed\n", withKeelfs(waiting));
+    }
+
+    @Test
     void putKeepsHoles() {
         String put =
                 "truncate -s 5M $L/holes; printf x | dd of=$L/holes bs=1 seek=2500000 conv=notrunc 2>/dev/null;"
