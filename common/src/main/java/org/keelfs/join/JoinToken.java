@@ -30,6 +30,9 @@ import org.keelfs.crypto.OneTimeSecret;
  * @param secret the secret, which can be used only once
  */
 public record JoinToken(List<InetSocketAddress> servers, String authority, OneTimeSecret secret) {
+    /** The command that takes a token. */
+    public static final String COMMAND = "keelfs cluster join";
+
     private static final String PREFIX = "keelfs-";
     private static final byte VERSION = 2;
     private static final int AUTHORITY_BYTES = 32;
@@ -52,8 +55,9 @@ public record JoinToken(List<InetSocketAddress> servers, String authority, OneTi
         return PREFIX + Base64.getUrlEncoder().withoutPadding().encodeToString(bytes.array());
     }
 
-    /** Parses an encoded token. Throws EINVAL if it is incomplete. */
-    public static JoinToken decode(String text) {
+    /** Parses an encoded token, which may follow its command. Throws EINVAL if it is incomplete. */
+    public static JoinToken decode(String line) {
+        String text = line.replace(COMMAND + " ", "");
         try {
             if (text.startsWith(PREFIX)) {
                 var bytes =

@@ -335,16 +335,7 @@ public record ClusterHealth(StatusReply status) {
                 all.add(new Concern("member-full:" + name, text, Duration.ZERO));
             }
         }
-        int count = status.getMembersCount();
-        if (count > 0 && count % 2 == 0) {
-            String text =
-                    count == 2
-                            ? "the file system stops when either of the 2 metadata servers fails: add a third"
-                            : "%d metadata servers survive no more failures than %d: add or remove one"
-                                    .formatted(count, count - 1);
-            // A group grows and shrinks by one server at a time.
-            all.add(new Concern("members-even", text, Duration.ofHours(1)));
-        }
+        all.addAll(MembersReport.problems(status));
     }
 
     /**

@@ -127,6 +127,8 @@ import org.keelfs.wire.proto.MetadataProto.SealedReply;
 import org.keelfs.wire.proto.MetadataProto.SealedRequest;
 import org.keelfs.wire.proto.MetadataProto.SetBackupKeyReply;
 import org.keelfs.wire.proto.MetadataProto.SetBackupKeyRequest;
+import org.keelfs.wire.proto.MetadataProto.SingleMetadataReply;
+import org.keelfs.wire.proto.MetadataProto.SingleMetadataRequest;
 import org.keelfs.wire.proto.MetadataProto.StatfsReply;
 import org.keelfs.wire.proto.MetadataProto.StatfsRequest;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
@@ -962,6 +964,15 @@ public final class Rpcs {
                     "REMOVE_MEMBER",
                     RemoveMemberRequest.class,
                     RemoveMemberReply.class,
+                    toMetadataServer(ADMIN));
+
+    /** Records whether the cluster is meant to have only one metadata server. */
+    public static final Rpc<SingleMetadataRequest, SingleMetadataReply> SINGLE_METADATA =
+            declare(
+                    133,
+                    "SINGLE_METADATA",
+                    SingleMetadataRequest.class,
+                    SingleMetadataReply.class,
                     toMetadataServer(ADMIN));
 
     /** Carries a Raft message between metadata servers. */

@@ -59,5 +59,7 @@ public enum Counter {
      */
     SUSPENDED_AT,
     /** The number of hidden snapshots among {@link #SNAPSHOTS}. */
-    HIDDEN_SNAPSHOTS
+    HIDDEN_SNAPSHOTS,
+    /** Nonzero if an administrator has chosen to run only one metadata server. */
+    SINGLE_METADATA
 }

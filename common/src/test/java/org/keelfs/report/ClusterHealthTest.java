@@ -83,6 +83,23 @@ final class ClusterHealthTest {
         return status.addMembersBuilder().setMember(MetadataMember.newBuilder().setName(name));
     }
 
+    @Test
+    void oneMetadataServerIsTooFewForThreeHostsUnlessItWasChosen() {
+        member("metadata1");
+        for (int i = 1; i <= 3; i++) {
+            status.addNodesBuilder().setNode(i).setHostname("host" + i).setHost("127.0.0.1");
+        }
+        assertEquals(List.of(), keys(), "a local cluster");
+        status.getNodesBuilder(1).setHost("10.0.0.2");
+        assertTrue(MembersReport.wantsServer(status.build()));
+        status.getNodesBuilder(2).setHost("10.0.0.3");
+        assertEquals(List.of("members-single"), keys());
+        assertFalse(MembersReport.wantsServer(status.build()), "two would be worse than one");
+        status.setSingleMetadata(true);
+        assertEquals(List.of(), keys());
+        assertEquals(1, MembersReport.lines(status.build()).size());
+    }
+
     private List<String> keys() {
         return health().concerns().stream().map(each -> each.key()).toList();
     }

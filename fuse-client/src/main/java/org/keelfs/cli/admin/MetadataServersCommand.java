@@ -10,6 +10,7 @@ import org.keelfs.cli.session.AdminOptions;
 import org.keelfs.report.ClusterReport;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** The command {@code keelfs metadata}. */
@@ -20,6 +21,7 @@ import picocli.CommandLine.Parameters;
         subcommands = {
             MetadataServersCommand.ListMembers.class,
             MetadataServersCommand.RemoveMember.class,
+            MetadataServersCommand.Single.class,
             MetadataBackup.class,
             MetadataBackupKey.class,
             MetadataRestore.class
@@ -45,6 +47,27 @@ public final class MetadataServersCommand {
                 } else {
                     StatusCommand.metadataServers(status).print();
                 }
+            }
+            return ExitCode.OK;
+        }
+    }
+
+    @Command(
+            name = "single",
+            description = {
+                "Accepts that the cluster has one metadata server, and does not survive the loss of its host.",
+                "`status` then calls it healthy, and storage hosts that join get no metadata server."
+            })
+    static final class Single implements Callable<Integer> {
+        @Mixin AdminOptions admin = new AdminOptions();
+
+        @Option(names = "--off", description = "Takes this choice back.")
+        boolean off;
+
+        @Override
+        public Integer call() throws Exception {
+            try (var server = admin.connect()) {
+                server.chooseSingleMetadata(!off);
             }
             return ExitCode.OK;
         }

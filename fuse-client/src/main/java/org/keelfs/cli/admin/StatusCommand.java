@@ -16,6 +16,7 @@ import org.keelfs.cli.volume.VolumeListing;
 import org.keelfs.report.BackupReport;
 import org.keelfs.report.ClusterHealth;
 import org.keelfs.report.ClusterReport;
+import org.keelfs.report.MembersReport;
 import org.keelfs.report.PackReport;
 import org.keelfs.report.QuotaReport;
 import org.keelfs.report.ReplicationReport;
@@ -138,6 +139,7 @@ public final class StatusCommand implements Callable<Integer> {
         UpgradeReport.of(status).forEach(each -> System.out.println(each.summary()));
         SessionReport.lines(status).forEach(System.out::println);
         ReplicationReport.lines(status).forEach(System.out::println);
+        MembersReport.lines(status).forEach(System.out::println);
         System.out.println(BackupReport.of(status).summary());
         if (status.getBackupKeyId().isEmpty()) {
             System.out.println(

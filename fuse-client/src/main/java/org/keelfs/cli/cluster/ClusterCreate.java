@@ -36,8 +36,8 @@ import picocli.CommandLine.Option;
         footer = "%nExample: keelfs cluster create --name prod --node /disk1 --invite 2",
         description = {
             "Makes a cluster, with its metadata server and the volume \"main\" on this host.",
-            "Prints the join commands for other hosts. Anything that already exists is left"
-                    + " unchanged."
+            "Prints tokens for other hosts. The first two storage hosts that join also run metadata servers.",
+            "Anything that already exists is left unchanged."
         })
 final class ClusterCreate implements Callable<Integer> {
     /** Time for a metadata server to start, which includes recovery. */
@@ -80,17 +80,21 @@ final class ClusterCreate implements Callable<Integer> {
             names = "--invite",
             paramLabel = "N",
             defaultValue = "1",
-            description = "Prints commands for this many storage hosts; default: ${DEFAULT-VALUE}.")
+            description = "Prints tokens for this many storage hosts; default: ${DEFAULT-VALUE}.")
     int invitations;
 
     @Option(
             names = "--invite-clients",
             paramLabel = "N",
             defaultValue = "0",
-            description =
-                    "Then prints commands for this many client hosts. Only these get the"
-                            + " password of the volume.")
+            description = "Then prints tokens for this many client hosts.")
     int clients;
+
+    @Option(
+            names = "--single-metadata",
+            description =
+                    "Runs a metadata server only on this host. Storage hosts then get no keys, but the cluster does not survive the loss of this host.")
+    boolean singleMetadata;
 
     @Override
     public Integer call() throws Exception {
@@ -130,6 +134,9 @@ final class ClusterCreate implements Callable<Integer> {
         var admin = ConfigFile.load(paths.admin(), AdminConfig.class);
         try (var server = new AdminConnection(admin)) {
             MetadataBackupKey.setIfNew(paths, server.awaitStatus(START_MS, services::check));
+            if (singleMetadata) {
+                server.chooseSingleMetadata(true);
+            }
             VolumeCommand.makeMain(server, replicas, paths.password());
             System.err.printf("the cluster %s is up, with the volume main%n", name);
             explainReplicas(server);

@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Plural;
 import org.keelfs.cli.admin.BackupKeyOption;
 import org.keelfs.cli.admin.HostPrivilegeOptions;
 import org.keelfs.cli.host.InstallPaths;
@@ -27,6 +28,9 @@ import org.keelfs.config.SecretFile;
 import org.keelfs.crypto.BackupKey;
 import org.keelfs.crypto.OneTimeSecret;
 import org.keelfs.join.JoinToken;
+import org.keelfs.report.MembersReport;
+import org.keelfs.rpc.RpcException;
+import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.TlsIdentity;
@@ -34,6 +38,7 @@ import org.keelfs.wire.proto.MetadataProto.InviteRequest;
 import org.keelfs.wire.proto.MetadataProto.MetadataMember;
 import org.keelfs.wire.proto.MetadataProto.RightsValue;
 import org.keelfs.wire.proto.MetadataProto.RoleValue;
+import org.keelfs.wire.proto.MetadataProto.StatusReply;
 import org.keelfs.wire.proto.MetadataProto.VolumeRequest;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -43,8 +48,9 @@ import picocli.CommandLine.Option;
         name = "invite",
         footer = "%nExample: keelfs cluster invite --client --valid-for 1h",
         description = {
-            "Prints a join command for another host, with a single-use token.",
-            "Only a token for a client or a metadata server carries the password of the volume. The servers cannot read it."
+            "Prints a single-use token for another host; into a pipe or a file, the whole join command.",
+            "While a new cluster has fewer than three metadata servers, a new storage host also runs one.",
+            "Only a client or the host of a metadata server gets the password of the volume."
         })
 final class ClusterInvite implements Callable<Integer> {
     private static final int MINUTES = 60;
@@ -70,6 +76,12 @@ final class ClusterInvite implements Callable<Integer> {
                     "The host may run a metadata server. It gets the CA key, an"
                             + " administrator's certificate and the password.")
     boolean metadata;
+
+    @Option(
+            names = "--no-metadata",
+            description =
+                    "The host gets no metadata server, even if the cluster has fewer than three.")
+    boolean noMetadata;
 
     @Option(
             names = "--volume",
@@ -101,22 +113,19 @@ final class ClusterInvite implements Callable<Integer> {
                     ExitCode.USAGE,
                     "--role needs --client; the host of a metadata server has all permissions");
         }
+        if (metadata && noMetadata) {
+            throw new CliException(ExitCode.USAGE, "give --metadata or --no-metadata, not both");
+        }
         InstallPaths paths = InstallPaths.of(dir);
         var admin = ConfigFile.load(paths.admin(), AdminConfig.class);
         try (var server = new AdminConnection(admin)) {
-            String command = invite(server, admin, paths);
-            System.err.printf(
-                    "On the host that joins, run this with%s%s%s:%n",
-                    metadata ? " --metadata" : "",
-                    client ? " --client" : "",
-                    admitsNodes() ? " --node DIR" : "");
-            System.out.println(command);
+            print(server, admin, paths, 1);
         }
         return ExitCode.OK;
     }
 
     /**
-     * Prints the join commands for several hosts.
+     * Prints the tokens for several hosts.
      *
      * @param clients true for client hosts, false for storage hosts
      */
@@ -127,20 +136,68 @@ final class ClusterInvite implements Callable<Integer> {
             int count,
             boolean clients)
             throws IOException, InterruptedException {
-        if (count > 0) {
-            System.err.printf(
-                    count == 1
-                            ? "On one %s host, run this within %d minutes, with %s:%n"
-                            : "On each %s host, run one of these within %d minutes, with %s:%n",
-                    clients ? "client" : "storage",
-                    MINUTES,
-                    clients ? "--client" : "--node DIR for each disk");
-        }
         var command = new ClusterInvite();
         command.client = clients;
-        for (int i = 0; i < count; i++) {
-            System.out.println(command.invite(server, admin, paths));
+        if (count > 0) {
+            command.print(server, admin, paths, count);
         }
+    }
+
+    /**
+     * Prints tokens, and says how to use them. A person is told to enter the token at a prompt,
+     * because other users can read the command line of sudo or ssh. A script gets whole commands.
+     */
+    private void print(AdminConnection server, AdminConfig admin, InstallPaths paths, int count)
+            throws IOException, InterruptedException {
+        boolean metadataIfNeeded = admitsNodes()
+                        && !metadata
+                        && !noMetadata
+                        && privileges.value() == null
+                        && wantsServer(server.status());
+        List<String> tokens = new ArrayList<>();
+        while (tokens.size() < count) {
+            try {
+                tokens.add(invite(server, admin, paths, metadataIfNeeded));
+            } catch (RpcException e) {
+                if (!metadataIfNeeded || e.status() != RpcStatus.REFUSED) {
+                    throw e;
+                }
+                // The cluster is not set up for more servers. Its status will say that it needs
+                // them.
+                System.err.println("the host gets no metadata server: " + e.getMessage());
+                metadataIfNeeded = false;
+            }
+        }
+        if (metadataIfNeeded) {
+            System.err.println(
+                    "until there are three metadata servers, each new storage host runs one, and gets the cluster's keys");
+        }
+        boolean terminal = System.console() != null;
+        String roles =
+                (metadata ? " --metadata" : "")
+                        + (client ? " --client" : "")
+                        + (admitsNodes() ? " --node DIR" : "");
+        String these = count == 1 ? "this" : "one of these";
+        System.err.printf(
+                "On %s that joins, run %s within %s:%n",
+                count == 1 ? "the host" : "each host",
+                terminal
+                        ? "`%s%s`, and enter %s".formatted(JoinToken.COMMAND, roles, these)
+                        : these + " with" + roles,
+                Plural.of(minutes, "minute"));
+        tokens.forEach(
+                token -> System.out.println(terminal ? token : JoinToken.COMMAND + " " + token));
+    }
+
+    /** No other host can join a cluster that listens on the loopback address. */
+    private static boolean wantsServer(StatusReply status) {
+        return MembersReport.wantsServer(status)
+                && status.getMembersList().stream()
+                        .noneMatch(
+                                each ->
+                                        each.getMember()
+                                                .getHost()
+                                                .matches("127\\..*|::1|localhost"));
     }
 
     private boolean admitsNodes() {
@@ -156,7 +213,10 @@ final class ClusterInvite implements Callable<Integer> {
                 .anyMatch(each -> each.getName().equals(volume));
     }
 
-    private String invite(AdminConnection server, AdminConfig admin, InstallPaths paths)
+    /**
+ * @param metadataIfNeeded whether the host also runs a metadata server, if the cluster still lacks one when it joins
+ */
+private String invite(AdminConnection server, AdminConfig admin, InstallPaths paths, boolean metadataIfNeeded)
             throws IOException, InterruptedException {
         var secret = OneTimeSecret.random();
         var request =
@@ -164,8 +224,11 @@ final class ClusterInvite implements Callable<Integer> {
                         .setProof(ByteString.copyFrom(secret.proof()))
                         .setMinutes(minutes)
                         .setNodes(admitsNodes())
-                        .setMetadata(metadata)
-                        .setBackupKeyProof(backupKeyProof(paths));
+                        .setMetadata(metadata || metadataIfNeeded)
+                        .setMetadataIfNeeded(metadataIfNeeded);
+        if (request.getMetadata() && backupKey.read(paths) instanceof BackupKey key) {
+            request.setBackupKeyProof(ByteString.copyFrom(key.proof()));
+        }
         RightsValue limits = privileges.value();
         if (limits != null && limits.getRole() != RoleValue.ROLE_ROOT) {
             request.setRights(limits);
@@ -189,7 +252,7 @@ final class ClusterInvite implements Callable<Integer> {
             request.addVolumes(volume)
                     .addAllVolumes(volumes.stream().filter(Predicate.not(volume::equals)).toList())
                     .setPassword(ByteString.copyFrom(secret.encrypt(password)));
-        } else if (metadata) {
+        } else if (request.getMetadata()) {
             try {
                 byte[] password =
                         VolumeCommand.password(
@@ -217,12 +280,6 @@ final class ClusterInvite implements Callable<Integer> {
         var token =
                 new JoinToken(
                         members.stream().map(JoinClient::joinPortOf).toList(), authority, secret);
-        return "keelfs cluster join " + token.encoded();
-    }
-
-    private ByteString backupKeyProof(InstallPaths paths) throws IOException {
-        return metadata && backupKey.read(paths) instanceof BackupKey key
-                ? ByteString.copyFrom(key.proof())
-                : ByteString.EMPTY;
+        return token.encoded();
     }
 }

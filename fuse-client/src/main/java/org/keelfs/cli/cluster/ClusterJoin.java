@@ -17,6 +17,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.host.ConfigFiles;
 import org.keelfs.cli.host.DataDirectory;
 import org.keelfs.cli.host.JoinClient;
+import org.keelfs.cli.host.SecretInput;
 import org.keelfs.cli.host.Services;
 import org.keelfs.cli.host.ThisHost;
 import org.keelfs.cli.output.CliException;
@@ -39,10 +40,11 @@ import picocli.CommandLine.Parameters;
 
 @Command(
         name = "join",
-        footer = "%nExample: keelfs cluster join TOKEN --node /disk1 --client",
+        footer = "%nExample: keelfs cluster join --node /disk1 --client",
         description = {
             "Joins this host to a cluster as a storage host, client, metadata server, or"
                     + " any combination.",
+            "While a new cluster has fewer than three metadata servers, a new storage host also runs one.",
             "On a host that has joined before, adds the new disks, and renews the certificates that have expired.",
             "After `metadata restore --new-authority`, it replaces all certificates of this host.",
             "`keelfs cluster invite` prints the token. It works once."
@@ -56,8 +58,17 @@ final class ClusterJoin implements Callable<Integer> {
 
     @Mixin ClusterCommand.Options options = new ClusterCommand.Options();
 
-    @Parameters(paramLabel = "TOKEN", description = "From `cluster create` or `cluster invite`.")
-    String token = "";
+    @Parameters(
+            arity = "0..1",
+            paramLabel = "TOKEN",
+            description = "From `cluster create` or `cluster invite`; default: ask for it.")
+    @Nullable String token;
+
+    @Option(
+            names = "--token-file",
+            paramLabel = "FILE",
+            description = "File with the token" + SecretInput.SOURCES)
+    @Nullable Path tokenFile;
 
     @Option(names = "--client", description = "Lets this host mount volumes.")
     boolean client;
@@ -99,7 +110,7 @@ final class ClusterJoin implements Callable<Integer> {
         }
         checkServerOptions();
         ClusterCommand.requireDirectories(disks);
-        JoinToken invitation = JoinToken.decode(token);
+        JoinToken invitation = JoinToken.decode(SecretInput.token(token, tokenFile));
         outdated = outdated(files, invitation);
         if (!outdated.isEmpty()) {
             DataDirectory.requireStopped(
@@ -245,13 +256,8 @@ final class ClusterJoin implements Callable<Integer> {
             throws IOException, InterruptedException, CertificateEncodingException {
         boolean newClient =
                 client && (!Files.exists(files.paths().client()) || outdated.contains("client"));
-        boolean needsAdmin = !Files.exists(files.paths().admin()) || outdated.contains("admin");
-        NewServer newServer =
-                metadata
-                                && (files.names("metadata").isEmpty()
-                                        || outdated.contains(NewServer.CONFIG))
-                        ? new NewServer(files, host, port, needsAdmin)
-                        : null;
+
+        NewServer newServer = newServer(files, fresh);
         if (newServer == null && outdated.contains("admin")) {
             System.err.printf(
                     "the certificate in %s is of the old authority, and no token renews it: use `keelfs pki issue`%n",
@@ -283,7 +289,7 @@ final class ClusterJoin implements Callable<Integer> {
             request.addExpired(ByteString.copyFrom(old.getEncoded()));
         }
         if (newServer != null) {
-            newServer.addTo(request);
+            newServer.addTo(request.setMetadataIfNeeded(!metadata));
         }
         JoinClient.Admitted admitted = new JoinClient(invitation).ask(request.build());
         JoinReply reply = admitted.reply();
@@ -291,14 +297,29 @@ final class ClusterJoin implements Callable<Integer> {
         keepRenewed(files, admitted, expired.keySet());
         PemFile.write(files.paths().pki().resolve("ca.crt"), authority);
         keepNodes(files, admitted, fresh, nodeKeys);
-        if (newServer != null) {
+        if (newServer != null && !reply.getMetadataCertificate().isEmpty()) {
             newServer.install(admitted, invitation.secret());
+            metadata = true;
         }
         if (newClient) {
             keepClient(files, admitted, invitation, clientKey);
         }
 
         printJoined(authority, reply, newClient);
+    }
+
+    /**
+     * Returns the metadata server that was asked for, or the one that a new storage host offers in
+     * case the cluster needs it.
+     */
+    private @Nullable NewServer newServer(ConfigFiles files, List<Path> fresh) throws IOException {
+        if (!files.names("metadata").isEmpty() && !outdated.contains(NewServer.CONFIG)) {
+            return null;
+        }
+        boolean needsAdmin = !Files.exists(files.paths().admin()) || outdated.contains("admin");
+        var server = new NewServer(files, host, port, needsAdmin);
+        boolean offers = !fresh.isEmpty() && files.names("node").isEmpty();
+        return metadata || (offers && server.takenPort() == null) ? server : null;
     }
 
     /**

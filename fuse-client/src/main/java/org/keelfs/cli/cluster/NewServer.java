@@ -46,7 +46,7 @@ import org.keelfs.wire.proto.MetadataProto.JoinRequest;
 import org.keelfs.wire.proto.MetadataProto.MetadataMember;
 import org.keelfs.wire.proto.MetadataProto.ServerSecrets;
 
-/** The metadata server that {@code cluster join --metadata} sets up on this host. */
+/** The metadata server that {@code cluster join} sets up on this host. */
 final class NewServer {
     /**
      * Name of the configuration. A host has one metadata server, and the systemd unit refers to
@@ -104,8 +104,8 @@ final class NewServer {
                 .formatted(port + 1, port + 2, port + 3);
     }
 
-    /** Adds the keys to a request. Throws if a port is taken, so that the token is not wasted. */
-    void addTo(JoinRequest.Builder request) throws IOException {
+    /** Says which of the server's ports cannot be used, or returns null. */
+    @Nullable String takenPort() throws IOException {
         for (int each = port; each <= port + 3; each++) {
             try (var socket = new ServerSocket()) {
                 socket.bind(
@@ -113,17 +113,17 @@ final class NewServer {
                                 ? new InetSocketAddress(each)
                                 : new InetSocketAddress(host, each));
             } catch (BindException e) {
-                throw new CliException(
-                        ExitCode.IN_USE,
-                        "port %d: %s; --port chooses the first of four other ports"
-                                .formatted(each, e.getMessage()));
+                return "port %d: %s".formatted(each, e.getMessage());
             }
         }
-        if (ConfigFiles.isTakenByUdp(port)) {
+        return ConfigFiles.isTakenByUdp(port) ? "UDP port %d is in use".formatted(port) : null;
+    }
+
+    /** Adds the keys to a request. Throws if a port is taken, so that the token is not wasted. */
+    void addTo(JoinRequest.Builder request) throws IOException {
+        if (takenPort() instanceof String taken) {
             throw new CliException(
-                    ExitCode.IN_USE,
-                    "UDP port %d is in use; --port chooses the first of four other ports"
-                            .formatted(port));
+                    ExitCode.IN_USE, taken + "; --port chooses the first of four other ports");
         }
         request.setMetadataKey(ByteString.copyFrom(serverKey.encoded()));
         if (needsAdmin) {

@@ -47,6 +47,7 @@ import org.keelfs.wire.proto.MetadataProto.NodeStatus;
 import org.keelfs.wire.proto.MetadataProto.RemoveMemberRequest;
 import org.keelfs.wire.proto.MetadataProto.RemoveNodeRequest;
 import org.keelfs.wire.proto.MetadataProto.RevokeRequest;
+import org.keelfs.wire.proto.MetadataProto.SingleMetadataRequest;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 import org.keelfs.wire.proto.MetadataProto.StatusRequest;
 import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
@@ -336,6 +337,14 @@ public final class AdminConnection implements AutoCloseable {
         if (reply.getErrno() != Errno.ENOENT.number()) {
             var _ = Rpcs.REMOVE_MEMBER.orThrow(reply);
         }
+    }
+
+    /** Records whether the cluster is meant to have only one metadata server. */
+    public void chooseSingleMetadata(boolean chosen) throws InterruptedException {
+        var _ =
+                call(
+                        Rpcs.SINGLE_METADATA,
+                        SingleMetadataRequest.newBuilder().setChosen(chosen).build());
     }
 
     /** The next piece of a backup. The first one waits for a checkpoint of the database. */

@@ -59,10 +59,16 @@ final class FirstHostLostTest {
         Process first = createWithWebhook();
         // The node's configuration names the first host only.
         Path disk = Files.createDirectories(hosts.home(NODE).resolve("disk"));
-        Process node = join(NODE, invite(1), "--node=" + disk);
+        Process node = join(NODE, invite(1, "--no-metadata"), "--node=" + disk);
         assertEquals(
                 REFUSED,
-                hosts.run(2, "cluster", "join", invite(1), "--metadata", "--foreground")
+                hosts.run(
+                                2,
+                                "cluster",
+                                "join",
+                                invite(1, "--no-metadata"),
+                                "--metadata",
+                                "--foreground")
                         .exitCode());
         assertTrue(Files.notExists(hosts.home(2).resolve("pki/ca.key")));
         joinAsServer(2, invite(1, "--metadata"), "metadata2");

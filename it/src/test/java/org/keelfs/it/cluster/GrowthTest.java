@@ -1,10 +1,12 @@
 package org.keelfs.it.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -87,6 +89,46 @@ final class GrowthTest {
         Path second = directory.resolve("second");
         hosts.run(3, "get", "early", second.toString()).orThrow();
         assertEquals(-1, Files.mismatch(file, second));
+    }
+
+    @Test
+    void oneMetadataServerForThreeHostsIsHealthyOnlyAsAChoice() throws Exception {
+        hosts.start(
+                1,
+                "cluster",
+                "create",
+                "--name=prod",
+                "--single-metadata",
+                "--invite=2",
+                "--node",
+                disk(1),
+                "--foreground");
+        hosts.await("two tokens", () -> hosts.tokens().size() == 2);
+        for (int host : List.of(2, 3)) {
+            hosts.start(
+                    host,
+                    "cluster",
+                    "join",
+                    hosts.tokens().get(host - 2),
+                    "--node",
+                    disk(host),
+                    "--foreground");
+        }
+        hosts.await(
+                "a healthy cluster",
+                () ->
+                        hosts.run(1, "status")
+                                .output()
+                                .matches("(?s)healthy.*metadata1 is the only.*"));
+        assertTrue(Files.notExists(hosts.home(2).resolve("pki/ca.key")));
+
+        hosts.run(1, "metadata", "single", "--off").orThrow();
+        var status = hosts.run(1, "status");
+        assertTrue(
+                status.exitCode() == 8 && status.output().startsWith("metadata1 is the only"),
+                status::toString);
+        hosts.run(1, "metadata", "single").orThrow();
+        hosts.run(1, "status").orThrow();
     }
 
     private void join(int host) throws IOException {

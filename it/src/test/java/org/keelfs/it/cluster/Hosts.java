@@ -8,7 +8,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 
@@ -20,6 +22,7 @@ final class Hosts {
     private static final Duration COMMAND = Duration.ofSeconds(60);
 
     private final List<Process> running = new ArrayList<>();
+    private final Set<Process> terminals = new HashSet<>();
     private final Path directory;
     private final Cluster settings;
     private final HostNamespaces namespaces;
@@ -40,7 +43,12 @@ final class Hosts {
 
     void stop(Process process) throws InterruptedException {
         running.remove(process);
-        process.destroy();
+        // script(1) would kill its command after two seconds.
+        if (terminals.contains(process)) {
+            process.children().forEach(ProcessHandle::destroy);
+        } else {
+            process.destroy();
+        }
         if (!process.waitFor(COMMAND.toSeconds(), TimeUnit.SECONDS)) {
             process.descendants().forEach(ProcessHandle::destroyForcibly);
             process.destroyForcibly();
@@ -48,12 +56,18 @@ final class Hosts {
     }
 
     /** The host burns: its processes die at once, its address is silent, and its files are gone. */
-    void destroy(int host, Process process) throws IOException, InterruptedException {
+    void destroy(int host, Process... processes) throws IOException, InterruptedException {
         namespaces.setCutOff(host, true);
-        running.remove(process);
-        List<ProcessHandle> servers = process.descendants().toList();
-        process.destroyForcibly().waitFor();
-        servers.forEach(ProcessHandle::destroyForcibly);
+        for (Process process : processes) {
+            running.remove(process);
+            List<ProcessHandle> children = process.descendants().toList();
+            process.destroyForcibly();
+            children.forEach(ProcessHandle::destroyForcibly);
+            process.waitFor();
+        }
+        if (isMounted(host)) {
+            shell(host, "umount --no-canonicalize --internal-only --lazy $PWD/mnt").orThrow();
+        }
         Files.move(home(host), directory.resolve("destroyed" + host));
     }
 
@@ -114,6 +128,25 @@ final class Hosts {
 
     Process start(int host, String... arguments) throws IOException {
         return startAlone(host, withHome(home(host), arguments));
+    }
+
+    /**
+     * Starts a command on a terminal, at which the process's standard input types. {@link #errors}
+     * has all that the terminal shows.
+     */
+    Process startOnTerminal(int host, String arguments) throws IOException {
+        String line =
+                "exec '%s' %s --dir '%s'".formatted(command(host).getLast(), arguments, home(host));
+        var command = new ArrayList<>(namespaces.enter(host));
+        command.addAll(List.of("script", "--quiet", "--return", "--command", line, "/dev/null"));
+        var builder =
+                new ProcessBuilder(command)
+                        .redirectErrorStream(true)
+                        .redirectOutput(directory.resolve("errors" + host).toFile());
+        builder.environment().putAll(settings.environment());
+        running.add(builder.start());
+        terminals.add(running.getLast());
+        return running.getLast();
     }
 
     /** Starts a command without {@code --dir}. */

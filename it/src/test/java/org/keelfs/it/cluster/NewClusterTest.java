@@ -6,8 +6,10 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -87,6 +89,20 @@ final class NewClusterTest {
         for (int host = 2; host <= 4; host++) {
             assertTrue(status.contains("host" + host + "-node1"), status);
         }
+        // The storage hosts have joined at the same time, and only two of them have got the keys.
+        hosts.await(
+                "three metadata servers",
+                () -> hosts.run(1, "metadata", "list").output().split("follower", -1).length == 3);
+        assertEquals(
+                2,
+                Stream.of(2, 3, 4)
+                        .filter(host -> Files.exists(hosts.home(host).resolve("pki/ca.key")))
+                        .count());
+        assertEquals(
+                "rw-------",
+                PosixFilePermissions.toString(
+                        Files.getPosixFilePermissions(hosts.home(1).resolve("log/metadata1.log"))));
+
         hosts.run(1, "cluster", "revoke", "host6-client1").orThrow();
         String listed = hosts.run(1, "cluster", "certificates").orThrow();
         assertTrue(listed.matches("(?s).*host6-client1 +client +revoked .*"), listed);

@@ -59,8 +59,8 @@ final class NewVolumeKeyTest {
         hosts.shell(1, "rm conf/client.yaml").orThrow();
         String second = Hosts.tokenOf(page.run(1, "cluster invite"));
         String join = page.take("cluster join");
-        hosts.shell(2, "rm conf/client.yaml; " + join.replace("TOKEN", first)).orThrow();
-        hosts.shell(3, join.replace("TOKEN", second)).orThrow();
+        hosts.shell(2, "rm conf/client.yaml; " + join + " <<<" + first).orThrow();
+        hosts.shell(3, join + " <<<" + second).orThrow();
 
         for (int host = 2; host <= 3; host++) {
             assertEquals(

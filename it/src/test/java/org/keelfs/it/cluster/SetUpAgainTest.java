@@ -58,6 +58,7 @@ final class SetUpAgainTest {
                         "prod",
                         "--replicas",
                         "1",
+                        "--single-metadata",
                         "--foreground");
         hosts.await("a token", () -> hosts.tokens().size() == 1);
         return first;

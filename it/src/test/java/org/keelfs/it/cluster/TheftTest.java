@@ -156,7 +156,7 @@ final class TheftTest {
         String invite = page.take("cluster invite").replace("keelfs cluster invite", "");
         var _ =
                 killAtEachStep(
-                        FORMER_SERVER, () -> join.replace("TOKEN", invite(RESTORED, invite)));
+                        FORMER_SERVER, () -> join + " " + invite(RESTORED, invite));
         start(FORMER_SERVER, "run");
         start(NODE, "join", invite(RESTORED, "--node"));
         sh(RESTORED, "keelfs status --wait-nodes 3 --timeout 50");

@@ -34,10 +34,10 @@ import org.slf4j.LoggerFactory;
 @Tag(Tags.COMMANDS)
 final class TutorialTest {
     private static final Logger LOG = LoggerFactory.getLogger(TutorialTest.class);
-    private static final String JOIN = "keelfs cluster join ";
+
     private static final Pattern PROMPT = Pattern.compile("host([1-3])# (.+)");
-    private static final Pattern SERVER = Pattern.compile("keelfs cluster (create|join) .+");
-    private static final Pattern ORDINARY = Pattern.compile("(keelfs|echo|cat|ls|rm) .+");
+
+    private static final Pattern ORDINARY = Pattern.compile("(keelfs|echo|cat|ls|rm|sync) .+");
 
     /** Addresses, times, counts and sizes, which differ from run to run. */
     private static final Pattern FIGURE = Pattern.compile("\\b\\d[\\d.:TZ-]*( ([KMGT]i)?B)?");
@@ -63,6 +63,17 @@ final class TutorialTest {
             String output = run(step);
             LOG.info("host{}# {}\n{}", step.host(), step.command(), output);
             assertTrue(matches(step, output), step + " has printed:\n" + output);
+        }
+
+        // The first host is gone by now. Its secrets and its tasks must be on both others.
+        assertFalse(servers.containsKey(1), "the page does not lose the first host");
+        shell(2, "keelfs metadata backup backup").orThrow();
+        shell(3, "keelfs metadata backup --verify ../host2/backup").orThrow();
+        shell(2, "keelfs cluster invite --client | keelfs cluster join --client").orThrow();
+        for (int host : List.of(2, 3)) {
+            assertEquals(
+                    "written without host1\n",
+                    shell(host, "keelfs get new.txt - 2>/dev/null").orThrow());
         }
     }
 
@@ -100,11 +111,21 @@ final class TutorialTest {
                 assertFalse(hosts.isMounted(host));
             }
             case "systemctl kill --signal=KILL keelfs-node@1; systemctl stop keelfs-node@1" -> {
-                Process supervisor = servers.remove(host);
-                supervisor.descendants().forEach(ProcessHandle::destroyForcibly);
-                hosts.stop(supervisor);
+                // The paused supervisor cannot restart the node.
+                signalSupervisor(host, "STOP");
+                servers.get(host)
+                        .descendants()
+                        .filter(
+                                each ->
+                                        each.info()
+                                                .commandLine()
+                                                .orElse("")
+                                                .contains(" storage-node "))
+                        .forEach(ProcessHandle::destroyForcibly);
             }
-            case "systemctl start keelfs-node@1" -> startServers(host, "cluster run");
+            case "systemctl start keelfs-node@1" -> signalSupervisor(host, "CONT");
+            case "poweroff --force" ->
+                    hosts.destroy(host, servers.remove(host), mounts.remove(host));
             case "keelfs status" -> {
                 return awaitStatus(step);
             }
@@ -115,35 +136,44 @@ final class TutorialTest {
         return "";
     }
 
-    private String runAsWritten(int host, String command) throws IOException {
+    private void signalSupervisor(int host, String signal) {
+        Process terminal = servers.get(host);
+        long supervisor = terminal.children().findFirst().orElseThrow().pid();
+        shell(host, "kill -%s %d %d".formatted(signal, terminal.pid(), supervisor)).orThrow();
+    }
+
+    private String runAsWritten(int host, String command) throws IOException, InterruptedException {
         String output;
-        if (SERVER.matcher(command).matches()) {
-            output = addHost(host, command);
+        if (command.startsWith("keelfs cluster ")) {
+            output = runOnTerminal(host, command.substring("keelfs ".length()));
         } else {
             assertTrue(ORDINARY.matcher(command).matches(), "unknown command: " + command);
             output = shell(host, command).orThrow();
         }
-        output.lines()
-                .filter(line -> line.startsWith(JOIN))
-                .forEach(line -> token = Hosts.tokenOf(line));
+        output.lines().filter(line -> line.startsWith("keelfs-")).forEach(line -> token = line);
         String home = hosts.home(host).toString();
         return output.replace(" --dir " + home, "").replace(home, "");
     }
 
-    /** Runs `cluster create` or `cluster join`, and returns what a terminal would show. */
-    private String addHost(int host, String command) throws IOException {
-        startServers(host, command.substring("keelfs ".length()) + " --foreground");
+    /** Runs `cluster create`, `invite` or `join`, and returns what the terminal shows. */
+    private String runOnTerminal(int host, String arguments)
+            throws IOException, InterruptedException {
+        if (arguments.startsWith("cluster invite")) {
+            Process invite = hosts.startOnTerminal(host, arguments);
+            assertEquals(0, invite.waitFor(), hosts.errors(host));
+            hosts.stop(invite);
+            return hosts.errors(host);
+        }
+        Process terminal = hosts.startOnTerminal(host, onHost(host, arguments) + " --foreground");
+        servers.put(host, terminal);
+        if (arguments.startsWith("cluster join")) {
+            hosts.await("the prompt", () -> hosts.errors(host).contains("token: "));
+            terminal.outputWriter().append(token).append('\n').flush();
+        }
+        hosts.await("the servers of host " + host, () -> hosts.errors(host).contains("running"));
         // The status lists the nodes in the order in which they have registered.
         hosts.run(1, "status", "--wait-nodes=" + servers.size(), "--timeout=50").orThrow();
-        // Only the join command goes to standard output, directly after the line that announces it.
-        return Pattern.compile("On one storage host.*\n")
-                .matcher(hosts.errors(host))
-                .replaceFirst(line -> line.group() + JOIN + hosts.tokens().getFirst() + "\n");
-    }
-
-    private void startServers(int host, String arguments) throws IOException {
-        servers.put(host, hosts.start(host, onHost(host, arguments).split(" ")));
-        hosts.await("the servers of host " + host, () -> hosts.errors(host).contains("running"));
+        return hosts.errors(host);
     }
 
     private void mount(int host) throws IOException {
@@ -171,11 +201,10 @@ final class TutorialTest {
         return hosts.shell(host, "exec 2>&1; " + onHost(host, command));
     }
 
-    /** Fills in the latest token, and the paths of this host. */
+    /** Fills in the paths of this host. */
     private String onHost(int host, String text) {
         return text.replace("/disk1", hosts.home(host) + "/disk1")
-                .replace("/mnt", hosts.home(host) + "/mnt")
-                .replace("TOKEN", token);
+                .replace("/mnt", hosts.home(host) + "/mnt");
     }
 
     /** Compares all but figures and spacing. In the page, "..." stands for any text. */

@@ -119,6 +119,7 @@ public final class ClusterStatus {
                         reply.setInodes(tables.counter(Counter.LIVE_INODES))
                                 .setRestored(Restores.isPending(tables))
                                 .setFormat((int) tables.counter(Counter.FORMAT))
+                                .setSingleMetadata(tables.counter(Counter.SINGLE_METADATA) != 0)
                                 .setMissingChunks(
                                         tables.missingAfter(0, MessageLimits.GARBAGE_COUNTED_MAX)
                                                 .size())

@@ -48,6 +48,7 @@ import org.keelfs.wire.proto.MetadataProto.RenewCertificateReply;
 import org.keelfs.wire.proto.MetadataProto.RenewCertificateRequest;
 import org.keelfs.wire.proto.MetadataProto.RevokeReply;
 import org.keelfs.wire.proto.MetadataProto.RevokeRequest;
+import org.keelfs.wire.proto.MetadataProto.SingleMetadataReply;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -125,6 +126,15 @@ public final class CertificateService {
     /** Registers the calls that this service handles. */
     public void addTo(RpcRoutes routes) {
         routes.add(Rpcs.INVITE, this::invite);
+        routes.add(
+                Rpcs.SINGLE_METADATA,
+                (rpc, request) ->
+                        CallReplies.send(
+                                rpc,
+                                log.submitSynced(new SingleMetadataTransaction(request.getChosen()))
+                                        .thenApplyAsync(
+                                                _ -> SingleMetadataReply.getDefaultInstance(),
+                                                executor)));
         routes.add(
                 Rpcs.RENEW_CERTIFICATE,
                 (rpc, request) -> offExecutor(rpc, () -> renew(rpc, request)));

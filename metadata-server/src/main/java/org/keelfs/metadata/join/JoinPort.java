@@ -84,7 +84,7 @@ public final class JoinPort implements AutoCloseable {
             reply.mergeFrom(
                     request.hasLogin()
                             ? leading.logins().login(request, from)
-                            : leading.hosts().join(request, from));
+                            : leading.hosts().join(request, from, view.getMembersList()));
         }
         return reply.setGroup(view).build();
     }

@@ -19,7 +19,9 @@ import org.keelfs.base.ThrottledLog;
 import org.keelfs.metadata.users.Accounts;
 import org.keelfs.metadata.users.ChangeUsersTransaction;
 import org.keelfs.model.SessionPrivileges;
+import org.keelfs.report.MembersReport;
 import org.keelfs.rpc.RpcException;
+import org.keelfs.schema.Counter;
 import org.keelfs.schema.HostRow;
 import org.keelfs.schema.InvitationRow;
 import org.keelfs.security.pki.CertificateAuthority;
@@ -29,6 +31,7 @@ import org.keelfs.wire.PrivilegesCodec;
 import org.keelfs.wire.proto.MetadataProto.InviteRequest;
 import org.keelfs.wire.proto.MetadataProto.JoinReply;
 import org.keelfs.wire.proto.MetadataProto.JoinRequest;
+import org.keelfs.wire.proto.MetadataProto.MetadataMember;
 import org.keelfs.wire.proto.MetadataProto.ServerSecrets;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -80,10 +83,11 @@ public final class JoinService {
      * with the same token.
      *
      * @param from address of the host, for the log
+     * @param members the metadata servers
      */
-    synchronized JoinReply join(JoinRequest request, String from) {
+    synchronized JoinReply join(JoinRequest request, String from, List<MetadataMember> members) {
         try {
-            return issued.read(_ -> ready.getAsBoolean()) ? admit(request, from) : retry();
+            return issued.read(_ -> ready.getAsBoolean()) ? admit(request, from, members) : retry();
         } catch (IOException e) {
             String why = String.valueOf(e.getMessage());
             LIMITED.say(List.of(from, why), from + " may not join: " + why);
@@ -98,7 +102,8 @@ public final class JoinService {
         return JoinReply.newBuilder().setRetry(true).build();
     }
 
-    private JoinReply admit(JoinRequest request, String from) throws IOException {
+    private JoinReply admit(JoinRequest request, String from, List<MetadataMember> members)
+            throws IOException {
         byte[] id = IssuedCertificates.sha256(request.getProof().toByteArray());
         byte[] requestHash = IssuedCertificates.sha256(request.toByteArray());
         InvitationRow row = issued.read(tables -> tables.authority().invitation(id));
@@ -119,10 +124,15 @@ public final class JoinService {
             issued.commitRead();
             return withSecrets(JoinReply.parseFrom(row.reply()), invitation);
         }
-        requireAllowed(request, invitation);
+        boolean needed = invitation.getMetadata() && needsServer(members, nowMs);
+        JoinRequest wanted =
+                request.getMetadataIfNeeded() && !needed
+                        ? request.toBuilder().clearMetadataKey().clearAdminKey().build()
+                        : request;
+        requireAllowed(wanted, invitation, needed);
         issued.recordDirectory();
         var batch = new Batch(issued.authorityOrThrow());
-        JoinReply reply = batch.sign(request, invitation);
+        JoinReply reply = batch.sign(wanted, invitation);
         var used =
                 new InvitationRow(
                         id,
@@ -143,6 +153,27 @@ public final class JoinService {
         command.renewed().forEach(each -> LOG.info("{} joins again as {}", from, each.name()));
         batch.keepCopies();
         return withSecrets(reply, invitation);
+    }
+
+    /**
+     * Whether the cluster lacks a metadata server. The servers that were admitted in the last
+     * minutes count although they may not be members yet, because many hosts may join at once.
+     */
+    private boolean needsServer(List<MetadataMember> members, long nowMs) throws IOException {
+        var servers = new HashSet<String>();
+        members.forEach(each -> servers.add(each.getName()));
+        for (InvitationRow row : issued.read(tables -> tables.authority().invitations())) {
+            ByteString server = JoinReply.parseFrom(row.reply()).getMetadataCertificate();
+            if (!server.isEmpty() && row.expiresMs() > nowMs) {
+                PeerIdentity holder =
+                        issued.holderOf(IssuedCertificates.decoded(server.toByteArray()));
+                if (!revoked.test(holder)) {
+                    servers.add(holder.commonName());
+                }
+            }
+        }
+        return servers.size() < MembersReport.ENOUGH
+                && issued.read(tables -> tables.counter(Counter.SINGLE_METADATA) == 0);
     }
 
     /** The certificates of a reply decide which secrets go with them. */
@@ -166,7 +197,8 @@ public final class JoinService {
         return reply.build();
     }
 
-    private void requireAllowed(JoinRequest request, InviteRequest invitation) throws IOException {
+    private void requireAllowed(JoinRequest request, InviteRequest invitation, boolean needsServer)
+            throws IOException {
         String hostname = request.getHostname();
         if (hostname.length() > HOST_CHARS_MAX || !hostname.matches("[A-Za-z0-9][A-Za-z0-9-]*")) {
             throw new IOException("a host has a name of letters, digits and dashes");
@@ -175,7 +207,9 @@ public final class JoinService {
         if (!request.getAdminKey().isEmpty() && !server) {
             throw new IOException("only the host of a new metadata server gets an administrator");
         }
-        require(!server || invitation.getMetadata(), "metadata servers", "--metadata");
+        boolean allowsServer =
+                invitation.getMetadataIfNeeded() ? needsServer : invitation.getMetadata();
+        require(!server || allowsServer, "metadata servers", "--metadata");
         boolean nodes = request.getNodeKeysCount() > 0;
         boolean client = !request.getClientKey().isEmpty();
         for (ByteString expired : request.getExpiredList()) {

@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
@@ -29,7 +30,9 @@ import org.keelfs.security.pki.KeyRequest;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.proto.MetadataProto.InviteRequest;
+import org.keelfs.wire.proto.MetadataProto.JoinReply;
 import org.keelfs.wire.proto.MetadataProto.JoinRequest;
+import org.keelfs.wire.proto.MetadataProto.MetadataMember;
 import org.keelfs.wire.proto.MetadataProto.ServerSecrets;
 
 /** A host joins while the test controls the log and the clock. */
@@ -89,10 +92,56 @@ final class JoinServiceTest {
                         invitation.build(), ADMIN, System.currentTimeMillis() - agoMs));
     }
 
+    /** Joins a storage host that offers a metadata server, while the group has one member. */
+    private JoinReply joinWithOffer(int host, boolean allowed, boolean insists) throws IOException {
+        var proof = ByteString.copyFromUtf8("%032d".formatted(host));
+        var invitation =
+                InviteRequest.newBuilder()
+                        .setProof(proof)
+                        .setMinutes(1)
+                        .setNodes(true)
+                        .setMetadata(allowed)
+                        .setMetadataIfNeeded(allowed)
+                        .setPassword(proof);
+        issued.commit(InviteTransaction.of(invitation.build(), ADMIN, System.currentTimeMillis()));
+        var key = ByteString.copyFrom(KeyRequest.create().encoded());
+        return service.join(
+                request.toBuilder()
+                        .setProof(proof)
+                        .setMetadataKey(key)
+                        .setAdminKey(key)
+                        .setMetadataIfNeeded(!insists)
+                        .build(),
+                "a",
+                List.of(MetadataMember.newBuilder().setName("first").build()));
+    }
+
+    private static void assertOnlyNode(JoinReply reply) {
+        assertEquals(1, reply.getNodeCertificatesCount(), reply.getRefused());
+        assertEquals(
+                JoinReply.getDefaultInstance(),
+                reply.toBuilder().clearNodeCertificates().clearAuthority().build());
+    }
+
+    @Test
+    void onlyTwoOfManyHostsThatJoinAtOnceGetTheKeys() throws IOException {
+        assertOnlyNode(joinWithOffer(1, false, false));
+        assertTrue(joinWithOffer(2, true, false).hasSecrets());
+        assertTrue(joinWithOffer(3, true, false).hasSecrets());
+        assertOnlyNode(joinWithOffer(4, true, false));
+        assertTrue(joinWithOffer(5, true, true).getRefused().contains("not for metadata servers"));
+    }
+
+    @Test
+    void theChoiceOfOneServerAlsoAppliesToEarlierTokens() throws IOException {
+        issued.commit(new SingleMetadataTransaction(true));
+        assertOnlyNode(joinWithOffer(1, true, false));
+    }
+
     @Test
     void anInvitationEndsAfterItsTime() {
         inviteForAMinute(60_000);
-        assertTrue(service.join(request, "a").getRefused().contains("its time is over"));
+        assertTrue(service.join(request, "a", List.of()).getRefused().contains("its time is over"));
     }
 
     @Test
@@ -101,7 +150,7 @@ final class JoinServiceTest {
         log.hold();
         var reply =
                 CompletableFuture.supplyAsync(
-                        () -> service.join(request, "a"), Thread::startVirtualThread);
+                        () -> service.join(request, "a", List.of()), Thread::startVirtualThread);
         Awaitility.await().until(log::holdsARecord);
         assertThrows(TimeoutException.class, () -> reply.get(300, TimeUnit.MILLISECONDS));
         log.release();
