@@ -1,12 +1,10 @@
 package org.keelfs.join;
 
-import org.keelfs.security.tls.Role;
-import org.keelfs.security.tls.PeerIdentity;
-import java.security.cert.CertificateException;
 import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
+import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.time.Instant;
@@ -19,6 +17,8 @@ import org.keelfs.rpc.RpcCaller;
 import org.keelfs.rpc.RpcTransport;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.pki.PemFile;
+import org.keelfs.security.tls.PeerIdentity;
+import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.proto.MetadataProto.RenewCertificateReply;
 import org.keelfs.wire.proto.MetadataProto.RenewCertificateRequest;
@@ -164,12 +164,15 @@ public final class CertificateRenewer implements AutoCloseable {
             left = Duration.between(Instant.now(), end);
             Duration whole = Duration.between(certificate.getNotBefore().toInstant(), end);
             // Certificates of releases before 0.4.0 lack this name.
- boolean lacksName = identity.self().role() == Role.METADATA && !PeerIdentity.hasMetadataDnsName(certificate);
- if (lacksName || left.multipliedBy(3).compareTo(whole) < 0) {
+            boolean lacksName =
+                    identity.self().role() == Role.METADATA
+                            && !PeerIdentity.hasMetadataDnsName(certificate);
+            if (lacksName || left.multipliedBy(3).compareTo(whole) < 0) {
                 renew(identity);
                 return PAUSE_MIN_MS;
             }
-        } catch (IOException | CertificateException | RuntimeException e) { if (left.compareTo(ALARMING) < 0) {
+        } catch (IOException | CertificateException | RuntimeException e) {
+            if (left.compareTo(ALARMING) < 0) {
                 LOG.warn(
                         "The certificate {} expires in {} h and is not renewed: {}",
                         file,

@@ -143,7 +143,8 @@ final class ServerMonitoring implements AutoCloseable {
         try {
             return config.dashboardCert().toString().isEmpty()
                     ? new CurrentCertificate(identity).context()
-                    : new CurrentCertificate(identity).context(config.dashboardCert(), config.dashboardKey());
+                    : new CurrentCertificate(identity)
+                            .context(config.dashboardCert(), config.dashboardKey());
         } catch (GeneralSecurityException | IOException e) {
             throw new IOException(
                     "dashboard-cert or dashboard-key cannot be used: " + e.getMessage(), e);

@@ -550,7 +550,10 @@ public final class CertificateAuthority {
         if (role == Role.METADATA) {
             all.add(new GeneralName(GeneralName.dNSName, PeerIdentity.METADATA_DNS_NAME));
         }
-        builder.addExtension(Extension.subjectAlternativeName, false, new GeneralNames(all.toArray(GeneralName[]::new)));
+        builder.addExtension(
+                Extension.subjectAlternativeName,
+                false,
+                new GeneralNames(all.toArray(GeneralName[]::new)));
         return sign(builder, key);
     }
 

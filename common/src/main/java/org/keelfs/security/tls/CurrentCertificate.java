@@ -1,17 +1,11 @@
 package org.keelfs.security.tls;
 
-import javax.net.ssl.SNIHostName;
-import javax.net.ssl.ExtendedSSLSession;
-import javax.net.ssl.SSLSession;
-import javax.net.ssl.SSLSocket;
-import java.util.List;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
-import java.security.KeyStore;
 import java.security.Principal;
 import java.security.PrivateKey;
 import java.security.Signature;
@@ -19,11 +13,15 @@ import java.security.cert.Certificate;
 import java.security.cert.CertificateFactory;
 import java.security.cert.X509Certificate;
 import java.security.interfaces.RSAKey;
+import java.util.List;
 import java.util.function.Supplier;
+import javax.net.ssl.ExtendedSSLSession;
 import javax.net.ssl.KeyManager;
-import javax.net.ssl.KeyManagerFactory;
+import javax.net.ssl.SNIHostName;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLEngine;
+import javax.net.ssl.SSLSession;
+import javax.net.ssl.SSLSocket;
 import javax.net.ssl.X509ExtendedKeyManager;
 import org.jspecify.annotations.Nullable;
 
@@ -33,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class CurrentCertificate extends X509ExtendedKeyManager {
     private static final String ALIAS = "server";
- private static final String OTHER_ALIAS = "other";
+    private static final String OTHER_ALIAS = "other";
 
     private final Supplier<TlsIdentity> identity;
     private final @Nullable ForeignCertificate other;
@@ -62,7 +60,9 @@ public final class CurrentCertificate extends X509ExtendedKeyManager {
     }
 
     /**
-     * Returns a TLS context that presents a certificate from any CA instead, except to callers that ask for {@link PeerIdentity#METADATA_DNS_NAME}. Both files are PEM, and the chain begins with the server's certificate.
+     * Returns a TLS context that presents a certificate from any CA instead, except to callers that
+     * ask for {@link PeerIdentity#METADATA_DNS_NAME}. Both files are PEM, and the chain begins with
+     * the server's certificate.
      */
     public SSLContext context(Path chain, Path key) throws GeneralSecurityException, IOException {
         X509Certificate[] certificates;
@@ -79,7 +79,8 @@ public final class CurrentCertificate extends X509ExtendedKeyManager {
         if (!isKeyOf(own, certificates[0])) {
             throw new IOException(key + " is not the key of " + chain);
         }
-        return new CurrentCertificate(identity, new ForeignCertificate(List.of(certificates), own)).context();
+        return new CurrentCertificate(identity, new ForeignCertificate(List.of(certificates), own))
+                .context();
     }
 
     private static boolean isKeyOf(PrivateKey key, Certificate certificate)
@@ -109,10 +110,15 @@ public final class CurrentCertificate extends X509ExtendedKeyManager {
     }
 
     private @Nullable String choose(String keyType, SSLSession handshake) {
-        if (other == null || ((ExtendedSSLSession) handshake).getRequestedServerNames().contains(new SNIHostName(PeerIdentity.METADATA_DNS_NAME))) {
+        if (other == null
+                || ((ExtendedSSLSession) handshake)
+                        .getRequestedServerNames()
+                        .contains(new SNIHostName(PeerIdentity.METADATA_DNS_NAME))) {
             return keyType.equals("EC") ? ALIAS : null;
         }
-        return keyType.equals(other.chain.getFirst().getPublicKey().getAlgorithm()) ? OTHER_ALIAS : null;
+        return keyType.equals(other.chain.getFirst().getPublicKey().getAlgorithm())
+                ? OTHER_ALIAS
+                : null;
     }
 
     @Override
@@ -123,9 +129,9 @@ public final class CurrentCertificate extends X509ExtendedKeyManager {
     @Override
     public X509Certificate[] getCertificateChain(String alias) {
         if (other != null && alias.equals(OTHER_ALIAS)) {
- return other.chain.toArray(X509Certificate[]::new);
- }
- TlsIdentity present = identity.get();
+            return other.chain.toArray(X509Certificate[]::new);
+        }
+        TlsIdentity present = identity.get();
         return new X509Certificate[] {present.certificate(), present.authority()};
     }
 

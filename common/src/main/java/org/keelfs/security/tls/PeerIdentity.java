@@ -42,7 +42,8 @@ public record PeerIdentity(
         String account,
         boolean setsQuotas) {
     /**
-     * The DNS name in the certificates of all metadata servers, and in no others. Programs that do not know roles, such as Prometheus, can tell such a server from a storage node only by it.
+     * The DNS name in the certificates of all metadata servers, and in no others. Programs that do
+     * not know roles, such as Prometheus, can tell such a server from a storage node only by it.
      */
     public static final String METADATA_DNS_NAME = "metadata.keelfs.internal";
 
@@ -170,9 +171,11 @@ public record PeerIdentity(
     }
 
     /** Whether a certificate has the name {@link #METADATA_DNS_NAME}. */
-    public static boolean hasMetadataDnsName(X509Certificate certificate) throws CertificateException {
+    public static boolean hasMetadataDnsName(X509Certificate certificate)
+            throws CertificateException {
         Collection<List<?>> names = certificate.getSubjectAlternativeNames();
-        return names != null && names.stream().anyMatch(name -> name.get(1).equals(METADATA_DNS_NAME));
+        return names != null
+                && names.stream().anyMatch(name -> name.get(1).equals(METADATA_DNS_NAME));
     }
 
     /** The alternative names that begin with a prefix, without the prefix. */

@@ -1,6 +1,5 @@
 package org.keelfs.cli.admin;
 
-import org.keelfs.security.tls.PeerIdentity;
 import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.List;
@@ -10,6 +9,7 @@ import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.session.AdminConnection;
 import org.keelfs.cli.session.AdminOptions;
 import org.keelfs.rpc.Rpcs;
+import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.wire.proto.MetadataProto.DashboardReply;
 import org.keelfs.wire.proto.MetadataProto.DashboardRequest;
 import org.keelfs.wire.proto.MetadataProto.MemberStatus;
@@ -58,7 +58,10 @@ public final class DashboardCommand implements Callable<Integer> {
                             static_configs:
                               - targets: ["%s"]
                         """,
-                        reply.getMetricsToken(), PeerIdentity.METADATA_DNS_NAME, Files.readString(admin.load().ca()).indent(8).stripTrailing(), String.join("\", \"", targets(server, address)));
+                        reply.getMetricsToken(),
+                        PeerIdentity.METADATA_DNS_NAME,
+                        Files.readString(admin.load().ca()).indent(8).stripTrailing(),
+                        String.join("\", \"", targets(server, address)));
             }
             return ExitCode.OK;
         }

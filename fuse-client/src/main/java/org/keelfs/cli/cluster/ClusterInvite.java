@@ -149,7 +149,8 @@ final class ClusterInvite implements Callable<Integer> {
      */
     private void print(AdminConnection server, AdminConfig admin, InstallPaths paths, int count)
             throws IOException, InterruptedException {
-        boolean metadataIfNeeded = admitsNodes()
+        boolean metadataIfNeeded =
+                admitsNodes()
                         && !metadata
                         && !noMetadata
                         && privileges.value() == null
@@ -214,9 +215,11 @@ final class ClusterInvite implements Callable<Integer> {
     }
 
     /**
- * @param metadataIfNeeded whether the host also runs a metadata server, if the cluster still lacks one when it joins
- */
-private String invite(AdminConnection server, AdminConfig admin, InstallPaths paths, boolean metadataIfNeeded)
+     * @param metadataIfNeeded whether the host also runs a metadata server, if the cluster still
+     *     lacks one when it joins
+     */
+    private String invite(
+            AdminConnection server, AdminConfig admin, InstallPaths paths, boolean metadataIfNeeded)
             throws IOException, InterruptedException {
         var secret = OneTimeSecret.random();
         var request =

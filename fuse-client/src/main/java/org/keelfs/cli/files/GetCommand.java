@@ -1,21 +1,20 @@
 package org.keelfs.cli.files;
 
-import org.keelfs.client.transfer.LocalAcls;
-import java.nio.file.attribute.PosixFileAttributeView;
-import java.nio.file.attribute.PosixFileAttributes;
-import java.nio.file.FileSystemException;
-import java.nio.file.LinkOption;
-import java.io.IOException;
 import java.io.FileOutputStream;
+import java.io.IOException;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.channels.WritableByteChannel;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileAttribute;
+import java.nio.file.attribute.PosixFileAttributeView;
+import java.nio.file.attribute.PosixFileAttributes;
 import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.EnumSet;
@@ -29,6 +28,7 @@ import org.keelfs.cli.output.Progress;
 import org.keelfs.cli.session.VolumePath;
 import org.keelfs.cli.session.VolumeSession;
 import org.keelfs.client.pack.Packer;
+import org.keelfs.client.transfer.LocalAcls;
 import org.keelfs.client.volume.VolumeFiles;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -42,7 +42,7 @@ import picocli.CommandLine.Parameters;
         description =
                 "Copies a file out of a volume, without a mount. The copy appears"
                         + " atomically once it is complete, and keeps the owner, mode and ACL of"
- + " a file that it replaces.")
+                        + " a file that it replaces.")
 public final class GetCommand implements Callable<Integer> {
     @Mixin VolumeSession.Options options = new VolumeSession.Options();
 
@@ -136,7 +136,10 @@ public final class GetCommand implements Callable<Integer> {
                     FileChannel.open(
                             beside,
                             Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE),
-                            permissions(Files.exists(to) ? 0600 : session.files().attributes(name).mode()))) {
+                            permissions(
+                                    Files.exists(to)
+                                            ? 0600
+                                            : session.files().attributes(name).mode()))) {
                 copy(session, out);
                 if (Files.exists(to)) {
                     inheritPermissions(beside, to);
@@ -153,7 +156,9 @@ public final class GetCommand implements Callable<Integer> {
     /** Gives a copy the owner, group, ACL and mode of the file that it will replace. */
     private void inheritPermissions(Path copy, Path older) throws IOException {
         PosixFileAttributes wanted = Files.readAttributes(older, PosixFileAttributes.class);
-        var view = Files.getFileAttributeView(copy, PosixFileAttributeView.class, LinkOption.NOFOLLOW_LINKS);
+        var view =
+                Files.getFileAttributeView(
+                        copy, PosixFileAttributeView.class, LinkOption.NOFOLLOW_LINKS);
         PosixFileAttributes now = view.readAttributes();
         byte[] acl = LocalAcls.read(older);
         try {
@@ -164,7 +169,9 @@ public final class GetCommand implements Callable<Integer> {
                 view.setGroup(wanted.group());
             }
         } catch (FileSystemException _) {
-            if (!now.owner().equals(wanted.owner()) || acl != null || VolumeFiles.groupMatters((int) Files.getAttribute(older, "unix:mode"))) {
+            if (!now.owner().equals(wanted.owner())
+                    || acl != null
+                    || VolumeFiles.groupMatters((int) Files.getAttribute(older, "unix:mode"))) {
                 throw new CliException(ExitCode.IN_USE, file + VolumeFiles.OWNER_NOT_KEPT);
             }
         }

@@ -37,7 +37,7 @@ import picocli.CommandLine.Parameters;
         description =
                 "Copies a file into a volume, without a mount. The file appears atomically"
                         + " once it is durable, and keeps the owner, mode and ACL of a file that it"
- + " replaces. Missing directories are created.")
+                        + " replaces. Missing directories are created.")
 public final class PutCommand implements Callable<Integer> {
     @Mixin VolumeSession.Options options = new VolumeSession.Options();
 

@@ -1,6 +1,5 @@
 package org.keelfs.client.transfer;
 
-import org.jspecify.annotations.Nullable;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.FunctionDescriptor;
@@ -20,6 +19,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.api.AttributeChange;
@@ -74,8 +74,8 @@ final class LocalFiles {
         IOCTL(true),
         LLISTXATTR(false),
         LGETXATTR(false),
-LSETXATTR(true),
-LREMOVEXATTR(true),
+        LSETXATTR(true),
+        LREMOVEXATTR(true),
         GETPWNAM(false),
         GETGRNAM(false),
         STRERROR(false);
@@ -313,8 +313,17 @@ LREMOVEXATTR(true),
     static byte @Nullable [] getXattr(String path, String key) throws LocalException {
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment value = arena.allocate(Xattrs.VALUE_BYTES_MAX);
-            long length = call(arena, CFunction.LGETXATTR, text(arena, path), text(arena, key), value.address(), value.byteSize());
-            return length == -Errno.ENODATA.number() || length == -Errno.EOPNOTSUPP.number() ? null : value.asSlice(0, checked(length)).toArray(ValueLayout.JAVA_BYTE);
+            long length =
+                    call(
+                            arena,
+                            CFunction.LGETXATTR,
+                            text(arena, path),
+                            text(arena, key),
+                            value.address(),
+                            value.byteSize());
+            return length == -Errno.ENODATA.number() || length == -Errno.EOPNOTSUPP.number()
+                    ? null
+                    : value.asSlice(0, checked(length)).toArray(ValueLayout.JAVA_BYTE);
         }
     }
 
@@ -323,8 +332,16 @@ LREMOVEXATTR(true),
         try (Arena arena = Arena.ofConfined()) {
             long file = text(arena, path);
             long name = text(arena, key);
-            checked(value == null ? call(arena, CFunction.LREMOVEXATTR, file, name)
-              : call(arena, CFunction.LSETXATTR, file, name, arena.allocateFrom(ValueLayout.JAVA_BYTE, value).address(), value.length));
+            checked(
+                    value == null
+                            ? call(arena, CFunction.LREMOVEXATTR, file, name)
+                            : call(
+                                    arena,
+                                    CFunction.LSETXATTR,
+                                    file,
+                                    name,
+                                    arena.allocateFrom(ValueLayout.JAVA_BYTE, value).address(),
+                                    value.length));
         }
     }
 

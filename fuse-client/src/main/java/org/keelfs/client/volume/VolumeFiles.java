@@ -1,8 +1,5 @@
 package org.keelfs.client.volume;
 
-import org.keelfs.client.api.AttributeChange;
-import org.keelfs.namespace.Acl;
-import org.jspecify.annotations.Nullable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ReadableByteChannel;
@@ -16,8 +13,10 @@ import java.util.List;
 import java.util.SplittableRandom;
 import java.util.TreeSet;
 import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.client.api.AttributeChange;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.api.Opened;
@@ -27,6 +26,7 @@ import org.keelfs.client.quota.MountQuotas;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
+import org.keelfs.namespace.Acl;
 
 /**
  * Reads and stores whole files of a {@link Volume}, by the paths that a user has typed. Does not
@@ -34,7 +34,8 @@ import org.keelfs.model.Name;
  */
 public final class VolumeFiles {
     /** The end of the message if a copy would take a file away from its owner or its group. */
-    public static final String OWNER_NOT_KEPT = " exists, and you may not give a new file its owner and group: remove it first";
+    public static final String OWNER_NOT_KEPT =
+            " exists, and you may not give a new file its owner and group: remove it first";
 
     private static final int BLOCK_BYTES = 1 << 20;
     private static final int O_RDONLY = 0;
@@ -170,7 +171,8 @@ public final class VolumeFiles {
         // The missing directories can be created last, because they would pass on the same group
         // and default ACL.
         try (VolumeFile file = volume.createUnnamed(parent, mode)) {
-            // The first call refuses before a long copy. The second one sees what has changed since.
+            // The first call refuses before a long copy. The second one sees what has changed
+            // since.
             inheritPermissions(file.inode(), parent, missing, path);
             filler.fill(file);
             inheritPermissions(file.inode(), parent, missing, path);
@@ -180,17 +182,22 @@ public final class VolumeFiles {
     }
 
     /**
-     * Gives a file the owner, group, ACL and mode of the regular file that it will replace, if there is one.
+     * Gives a file the owner, group, ACL and mode of the regular file that it will replace, if
+     * there is one.
      */
     private void inheritPermissions(InodeId file, InodeId parent, List<Name> rest, String path) {
-        if (rest.size() > 1 || !(volume.lookup(parent, rest.getFirst()) instanceof Attributes older) || !older.isRegular()) {
+        if (rest.size() > 1
+                || !(volume.lookup(parent, rest.getFirst()) instanceof Attributes older)
+                || !older.isRegular()) {
             return;
         }
         byte[] acl = aclOf(older.inode());
         Attributes now = volume.attributes(file);
         try {
             if (now.uid() != older.uid() || now.gid() != older.gid()) {
-                var _ = files.setAttributes(call, file, AttributeChange.ofOwner(older.uid(), older.gid()));
+                var _ =
+                        files.setAttributes(
+                                call, file, AttributeChange.ofOwner(older.uid(), older.gid()));
             }
         } catch (FsException e) {
             if (e.errno() != Errno.EPERM) {

@@ -564,7 +564,8 @@ final class CommandLineTest {
 
     @Test
     void putAndGetTakeNoFileAwayFromItsOwner() {
-        String copies = """
+        String copies =
+                """
             mkdir -m 777 owned; echo old | tee owned/file >$L/owned; echo new >owned/source
             chown 1000:1000 owned/file $L/owned; chmod 666 owned/file $L/owned
             setpriv --bounding-set -chown $K get $D owned/source $L/owned 2>/dev/null || echo $?

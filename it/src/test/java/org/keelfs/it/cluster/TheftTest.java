@@ -154,9 +154,7 @@ final class TheftTest {
 
         String join = page.take("cluster join") + " --foreground";
         String invite = page.take("cluster invite").replace("keelfs cluster invite", "");
-        var _ =
-                killAtEachStep(
-                        FORMER_SERVER, () -> join + " " + invite(RESTORED, invite));
+        var _ = killAtEachStep(FORMER_SERVER, () -> join + " " + invite(RESTORED, invite));
         start(FORMER_SERVER, "run");
         start(NODE, "join", invite(RESTORED, "--node"));
         sh(RESTORED, "keelfs status --wait-nodes 3 --timeout 50");
