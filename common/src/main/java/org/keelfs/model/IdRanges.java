@@ -70,6 +70,22 @@ public record IdRanges(List<IdRanges.Range> ranges) {
                                                                 && ours.contains(theirs.last)));
     }
 
+    /** The ids that are in both sets. */
+    public IdRanges intersect(IdRanges other) {
+        List<Range> common = new ArrayList<>();
+        for (Range ours : ranges) {
+            for (Range theirs : other.ranges) {
+                boolean startsLater = Integer.compareUnsigned(ours.first, theirs.first) > 0;
+                boolean endsEarlier = Integer.compareUnsigned(ours.last, theirs.last) < 0;
+                common.add(
+                        new Range(
+                                (startsLater ? ours : theirs).first,
+                                (endsEarlier ? ours : theirs).last));
+            }
+        }
+        return new IdRanges(common);
+    }
+
     /** As on the command line, for example "1000-1999,5000". */
     @Override
     public String toString() {

@@ -4,7 +4,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The permissions of a session: what it may do in its volume, and which users and groups it may act
- * as. They are fixed when the session opens (DESIGN, "Permissions").
+ * as. They never grow after the session has opened (DESIGN, "Permissions").
  *
  * @param uids the users that a session without the root role may act as. A user's session has one
  * @param gids the groups that it may act as. A user is a member of all of them
@@ -44,12 +44,26 @@ public record SessionPrivileges(
 
     /**
      * Returns whether these permissions include all of the others. A session whose permissions are
-     * no longer included must be terminated.
+     * no longer included must be narrowed or terminated.
      */
     public boolean includes(SessionPrivileges other) {
         return !isUnprivileged()
                 || (role.compareTo(other.role) >= 0
                         && uids.containsAll(other.uids)
                         && gids.containsAll(other.gids));
+    }
+
+    /** The permissions that are among both these and the others. */
+    public SessionPrivileges intersect(SessionPrivileges other) {
+        if (other.includes(this)) {
+            return this;
+        }
+        return includes(other)
+                ? other
+                : new SessionPrivileges(
+                        role.compareTo(other.role) < 0 ? role : other.role,
+                        uids.intersect(other.uids),
+                        gids.intersect(other.gids),
+                        personGid);
     }
 }

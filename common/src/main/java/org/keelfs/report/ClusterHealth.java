@@ -289,7 +289,7 @@ public record ClusterHealth(StatusReply status) {
         if (status.getMissingChunks() > 0) {
             String text =
                     Plural.of(status.getMissingChunks(), "chunk was", "chunks were")
-                            + " not found after the restore: keelfs fsck names the files";
+                            + " not found unchanged after the restore: keelfs fsck names the files";
             all.add(new Concern("missing", text, Duration.ofMinutes(1)));
         }
     }

@@ -11,4 +11,7 @@ package org.keelfs.schema;
 public record RevocationRow(String name, long untilMs) {
     /** Prefix of the names that belong to private volumes. */
     public static final String OF_KEYS = "keys:";
+
+    /** Prefix of the names that record a loss of permissions. They revoke no certificate. */
+    public static final String OF_REDUCTIONS = "less:";
 }

@@ -133,6 +133,22 @@ public record SessionRow(
                 newSite);
     }
 
+    public SessionRow withPrivileges(SessionPrivileges narrower) {
+        return new SessionRow(
+                id,
+                mountId,
+                volume,
+                state,
+                certificate,
+                answeredSequence,
+                acknowledgedSequence,
+                pool,
+                leaseTermMs,
+                narrower,
+                suspension,
+                site);
+    }
+
     private SessionRow with(State newState, long answered, long acknowledged, InodePool newPool) {
         return new SessionRow(
                 id,

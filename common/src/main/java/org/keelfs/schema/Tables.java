@@ -137,7 +137,7 @@ public interface Tables extends NamespaceTables {
 
     void putMarkedPosition(long start, long position);
 
-    /** Whether the replicas of this chunk were not found after a restore. */
+    /** Whether the replicas of this chunk were not found after a restore, or are withheld. */
     boolean isMissing(ChunkId id);
 
     /** Missing chunks with an id greater than this, at most {@code limit}. */

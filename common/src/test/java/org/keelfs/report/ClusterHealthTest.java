@@ -214,7 +214,7 @@ final class ClusterHealthTest {
                 NodeStatus.newBuilder().setNode(1).setName("n").setAlive(true).setDiskErrors(1));
         assertEquals(
                 List.of(
-                        "1 chunk was not found after the restore: keelfs fsck names the files",
+                        "1 chunk was not found unchanged after the restore: keelfs fsck names the files",
                         "1 sector of 4 KiB has no good copy: keelfs fsck names the files and ranges",
                         "1 chunk has 2 of 3 replicas, healing has not begun",
                         "n had 1 disk error: look at its disk",

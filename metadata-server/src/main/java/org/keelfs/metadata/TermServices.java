@@ -36,6 +36,7 @@ import org.keelfs.metadata.lease.Neighbours;
 import org.keelfs.metadata.lease.table.LeaseTable;
 import org.keelfs.metadata.lease.table.LeaseTableConfig;
 import org.keelfs.metadata.lock.LockDriver;
+import org.keelfs.metadata.lock.LockProofs;
 import org.keelfs.metadata.lock.table.LockTable;
 import org.keelfs.metadata.log.MetadataGroup;
 import org.keelfs.metadata.log.MetadataLog;
@@ -68,6 +69,7 @@ import org.keelfs.metadata.service.SessionService;
 import org.keelfs.metadata.service.SubmitService;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.snapshot.ChangeService;
+import org.keelfs.metadata.snapshot.DeviceFences;
 import org.keelfs.metadata.snapshot.SnapshotDeletions;
 import org.keelfs.metadata.snapshot.SnapshotMaker;
 import org.keelfs.metadata.snapshot.SnapshotScheduler;
@@ -75,6 +77,7 @@ import org.keelfs.metadata.snapshot.SnapshotService;
 import org.keelfs.metadata.transaction.PutNodeTransaction;
 import org.keelfs.metadata.transaction.RaiseFormatTransaction;
 import org.keelfs.metadata.transaction.ReserveEpochsTransaction;
+import org.keelfs.metadata.users.Narrowings;
 import org.keelfs.metadata.users.UserService;
 import org.keelfs.metadata.volume.ReplicaCountService;
 import org.keelfs.metadata.volume.VolumeService;
@@ -168,6 +171,7 @@ final class TermServices {
     private final CapabilityIssuer issuer;
     private final LeaseTable table;
     private final LeaseDriver leases;
+    private final DeviceFences devices;
     private final Healer healer;
     private final Garbage garbage;
     private final SubmitService submits;
@@ -198,18 +202,21 @@ final class TermServices {
 
         table = new LeaseTable(settings.leases(), incarnation << GENERATION_SHIFT, epochs::last);
         var lockTable = new LockTable(settings.locks(), table, sessions::holderOf);
-        var locks = new LockDriver(lockTable, sessions, clock);
+        var proofs = new LockProofs(credentials.keys(), lockTable, incarnation << GENERATION_SHIFT);
+        var locks = new LockDriver(lockTable, proofs, sessions, clock);
         var removals = new RemovalDriver(log, executor);
-        var missedWrites = new MissedWriteTracker(log, clock, table, lockTable, nodes, this::store);
+        var missed = new MissedWriteTracker(log, clock, table, lockTable, nodes, this::store);
         var excuses = new RecallExtensions(context, nodes, disk);
+        var fencer = new Fencer(log, executor, links, issuer);
+        devices = new DeviceFences(context, epochs, fencer);
         var ends =
                 new SessionEnds(
-                        context, epochs, excuses, sessions, table, locks, removals, missedWrites);
+                        context, epochs, excuses, sessions, table, locks, removals, missed,
+                        devices);
         var neighbours = new Neighbours(log);
         leases = new LeaseDriver(table, clock, ends, neighbours, executor);
 
         var layouts = new Layouts(context, epochs, nodes, links, table, leases, issuer);
-        var fencer = new Fencer(log, executor, links, issuer);
         long healAfterMs = settings.healAfterMs();
         healer = new Healer(context, nodes, census, links, layouts, issuer, epochs, healAfterMs);
         var packing = new Packing(context, epochs, nodes, table, issuer);
@@ -220,7 +227,7 @@ final class TermServices {
         addFormatSwitch(around.group());
         marks = marks(settings, credentials, addUsers(settings, around.group(), credentials));
 
-        holds = addSnapshots(layouts, fencer, audit, around, settings.backups());
+        holds = addSnapshots(layouts, audit, around, settings.backups());
         var status =
                 new ClusterStatus(context, nodes, table, census, healer, sessions, disk, holds);
         var waits = new Blockers(table, lockTable, neighbours, sessions, clock);
@@ -242,12 +249,11 @@ final class TermServices {
         add(new UpgradeOrder(context, nodes, around.group())::addTo);
         add(new QuotaService(context, gate, opens, sessions)::addTo);
         add(new NeededNodesService(context, gate, opens, nodes)::addTo);
-        add(new QuotaLists(log, around.readers())::addTo);
         add(new PackService(gate, opens, packing)::addTo, packing::tick);
         add(new AuditService(log, audit, around.readers())::addTo, audit::tick);
         addVolumes(around.readers());
 
-        NodeArrival arrival = addNodes(census, missedWrites, around.readers());
+        NodeArrival arrival = addNodes(census, missed, around.readers());
         handler = new MetadataService(executor, routes, leases, marks, arrival, sessions);
     }
 
@@ -274,28 +280,26 @@ final class TermServices {
                         credentials.authority(),
                         certificates::recordNew,
                         certificates::refuseRevoked);
+        var narrowings = new Narrowings(context, sessions, leases, devices::fenceAfter);
         var users =
                 new UserService(
                         context,
                         sessions,
                         leases,
+                        narrowings,
                         group,
                         issuing,
                         millis(settings.leases().termNs()));
-        context.executor().execute(users::evictLost);
+        context.executor().execute(users::enforceLosses);
         add(certificates::addTo);
-        add(users::addTo);
+        add(users::addTo, narrowings::tick);
         return users;
     }
 
     private BackupHolds addSnapshots(
-            Layouts layouts,
-            Fencer fencer,
-            AuditLog audit,
-            Environment around,
-            BackupHolds.Policy policy) {
+            Layouts layouts, AuditLog audit, Environment around, BackupHolds.Policy policy) {
         Executor readers = around.readers();
-        var maker = new SnapshotMaker(context, sessions, table, layouts, epochs, fencer);
+        var maker = new SnapshotMaker(context, sessions, table, layouts, devices);
         var deletions = new SnapshotDeletions(context, maker);
         var scheduler =
                 new SnapshotScheduler(context, maker, deletions, audit, marks::hasHeardMost);
@@ -313,13 +317,14 @@ final class TermServices {
     private void addVolumes(Executor readers) {
         var volumes = new VolumeService(context, sessions, leases);
         add(volumes::addTo, volumes::tick);
+        add(new QuotaLists(log, readers)::addTo);
         add(
                 new ReplicaCountService(context, nodes, marks)::addTo,
                 () -> healer.resizes().tick(readers));
     }
 
     private NodeArrival addNodes(
-            ReplicaCensus census, MissedWriteTracker missedWrites, Executor readers) {
+            ReplicaCensus census, MissedWriteTracker missed, Executor readers) {
         var arrival = new NodeArrival(nodes, context.clock());
         var probes = new NodeProbes(context.executor(), context.clock(), nodes, links);
         add(
@@ -334,7 +339,7 @@ final class TermServices {
                                 marks,
                                 sessions.budgets())
                         ::addTo,
-                missedWrites::tick,
+                missed::tick,
                 garbage::tick,
                 arrival::tick);
         add(new NodeAdminService(context, nodes, census, probes, healer)::addTo, probes::tick);
@@ -414,7 +419,8 @@ final class TermServices {
                 log.read(Tables::sessions).stream()
                         .filter(row -> row.state() == SessionRow.State.OPEN)
                         .toList();
-        rows.forEach(sessions::add);
+        // The rows do not say which sessions use a shared block device.
+        rows.forEach(row -> sessions.add(row).onSharedEpoch());
         leases.restart(rows);
         if (!rows.isEmpty()) {
             LOG.info(

@@ -32,27 +32,35 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.keelfs.base.Errno;
 import org.keelfs.lock.LockOp;
+import org.keelfs.lock.RangeLock;
 import org.keelfs.model.Caller;
 import org.keelfs.model.IdRanges;
 import org.keelfs.model.SessionPrivileges;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.tls.Role;
+import org.keelfs.wire.PrivilegesCodec;
 import org.keelfs.wire.proto.MetadataProto.CommandResult;
 import org.keelfs.wire.proto.MetadataProto.LayoutReply;
 import org.keelfs.wire.proto.MetadataProto.LayoutRequest;
 import org.keelfs.wire.proto.MetadataProto.LayoutWant;
 import org.keelfs.wire.proto.MetadataProto.LeaseMode;
+import org.keelfs.wire.proto.MetadataProto.LockProof;
 import org.keelfs.wire.proto.MetadataProto.LockStatus;
 import org.keelfs.wire.proto.MetadataProto.Recall;
 import org.keelfs.wire.proto.MetadataProto.ReclaimLeasesReply;
 import org.keelfs.wire.proto.MetadataProto.ReclaimLeasesRequest;
+import org.keelfs.wire.proto.MetadataProto.RenewReply;
+import org.keelfs.wire.proto.MetadataProto.RenewRequest;
 import org.keelfs.wire.proto.MetadataProto.SetAttributesCommandValue;
 import org.keelfs.wire.proto.MetadataProto.SetSharedCommandValue;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 import org.keelfs.wire.proto.MetadataProto.StatusRequest;
+import org.keelfs.wire.proto.SnapshotProto.SyncMountReply;
 
 /** A client with the role writer skips its own checks, and attacks the files of root. */
 @Timeout(60)
@@ -375,5 +383,56 @@ final class ChangedClientTest {
 
         assertEquals(LockStatus.LOCK_DONE, owner.lock(file, held).getStatus());
         assertThrows(CompletionException.class, () -> attacker.renew(true));
+    }
+
+    /** The attacker once had the lock, and has a newer proof than the holder for other bytes. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void itTakesNoLockFromAnUnprivilegedHostAtARestart(boolean showsOldProof) throws Exception {
+        long file = make(owner, owner.root, "public", FILE | 0644, 0, 0);
+        var holder = TestUsers.mount(server, "holder", WRITER);
+        var _ = holder.lock(file, new LockOp.Test(holder.range()));
+        assertEquals(LockStatus.LOCK_DONE, attacker.lock(file, false));
+        LockProof old = attacker.lockProof;
+        assertEquals(LockStatus.LOCK_WAITING, holder.lock(file, true));
+        assertEquals(LockStatus.LOCK_DONE, attacker.unlock(file));
+        holder.lockProof = holder.noticed().getProof();
+        var other = new RangeLock(attacker.range().owner(), true, 100, 109, 0);
+        assertEquals(
+                LockStatus.LOCK_DONE,
+                attacker.lock(file, new LockOp.Lock(other, false, 0)).getStatus());
+        attacker.lockProof = showsOldProof ? old : attacker.lockProof;
+        server.changed.put("lease-margin", "60s");
+        server.restart();
+        attacker.reconnect();
+        var claim = new LockOp.Reclaim(List.of(attacker.range()), false);
+        assertEquals(LockStatus.LOCK_DONE, attacker.lock(file, claim).getStatus());
+
+        holder.reconnect();
+        var held = new LockOp.Reclaim(List.of(holder.range()), false);
+
+        assertEquals(LockStatus.LOCK_DONE, holder.lock(file, held).getStatus());
+        assertThrows(CompletionException.class, () -> attacker.renew(true));
+    }
+
+    @Test
+    void aHostThatIgnoresItsNarrowerRoleIsHeldToIt() throws Exception {
+        var former = server.mount("former");
+        former.snapshotSteps =
+                step -> step.reply(SyncMountReply.newBuilder().setNarrowed(true).build());
+        var renewal = RenewRequest.newBuilder().setSession(former.session).setResumable(true);
+        var _ = former.ask(Rpcs.RENEW, renewal.build(), RenewReply.parser());
+        assertEquals(0, former.acquire(hidden, LeaseMode.READ).getErrno());
+
+        var reply =
+                TestUsers.change(
+                        server.connect("admin", Role.ADMIN), TestUsers.hostSet("former", WRITER));
+
+        assertEquals(0, reply.getEndedSessions());
+        assertEquals(EACCES, former.layout(secret, 0, false, 0).getErrno());
+        assertEquals(hidden, former.recalled().getInode());
+        server.restart();
+        former.reconnect();
+        assertEquals(WRITER, PrivilegesCodec.decode(former.renew(true).getRights()));
     }
 }

@@ -44,6 +44,7 @@ import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.LockCodec;
 import org.keelfs.wire.proto.MetadataProto.*;
+import org.keelfs.wire.proto.MetadataProto.LockProof;
 import org.keelfs.wire.proto.MetadataProto.ReclaimLeasesReply;
 import org.keelfs.wire.proto.MetadataProto.ReclaimLeasesRequest;
 import org.keelfs.wire.proto.SnapshotProto.YieldReply;
@@ -286,6 +287,7 @@ final class TestServer implements AutoCloseable {
         volatile @Nullable CompletableFuture<RpcRequest> quotaNotice;
 
         final byte[] mountId = new byte[16];
+        LockProof lockProof = LockProof.getDefaultInstance();
         private final String volume;
         long session;
         long incarnation;
@@ -493,7 +495,12 @@ final class TestServer implements AutoCloseable {
                             .setInode(inode)
                             .setSequence(++lockSequence);
             LockCodec.encode(op, request);
-            return ask(Rpcs.LOCK, request.build(), LockReply.parser());
+            if (op instanceof LockOp.Reclaim) {
+                request.setProof(lockProof);
+            }
+            LockReply reply = ask(Rpcs.LOCK, request.build(), LockReply.parser());
+            lockProof = reply.hasProof() ? reply.getProof() : lockProof;
+            return reply;
         }
 
         /** A write lock of the bytes 0 to 9. */

@@ -1,6 +1,7 @@
 package org.keelfs.metadata;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -36,7 +37,6 @@ import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcConfig;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.RpcTransport;
 import org.keelfs.rpc.Rpcs;
@@ -186,7 +186,7 @@ final class UserServiceTest {
     }
 
     private RpcClient connect(TlsIdentity identity) throws IOException {
-        return server.connect(identity, RpcRequest::isCancelled);
+        return server.connect(identity, call -> call.fail(RpcStatus.REFUSED, "no mount"));
     }
 
     private OpenSessionReply open(TlsIdentity identity, String volume) throws IOException {
@@ -376,6 +376,42 @@ final class UserServiceTest {
         change(order(PeopleAction.USER_ENABLE, "alice"));
         assertTrue(privileges(certified(login("alice", alice.password()))).isLoggedInUser());
         assertFails(RpcStatus.REFUSED, () -> open(alice.identity(), "main"));
+    }
+
+    @Test
+    void aRestoreGivesNoPermissionBack() throws Exception {
+        String longName = "w".repeat(MessageLimits.CERTIFICATE_NAME_MAX);
+        TlsIdentity host = server.authority().issue(longName, Role.CLIENT, List.of());
+        TlsIdentity demoted = add("alice").identity();
+        TlsIdentity leaver = add("bob").identity();
+        TlsIdentity promoted = add("carol").identity();
+        change(order(PeopleAction.GROUP_ADD, "staff").setId(500));
+        change(order(PeopleAction.GROUP_JOIN, "bob").setGroup("staff"));
+        change(grant("alice", RoleValue.ROLE_ROOT));
+        change(TestUsers.hostSet(longName, SessionPrivileges.ROOT));
+        var _ = server.mount("web");
+        backUp();
+        change(TestUsers.hostSet(longName, WRITER));
+        change(TestUsers.hostSet("web", WRITER));
+        change(grant("alice", RoleValue.ROLE_WRITER));
+        change(order(PeopleAction.GROUP_LEAVE, "bob").setGroup("staff"));
+        change(grant("carol", RoleValue.ROLE_WRITER));
+
+        restore();
+
+        var nobody = new SessionPrivileges(VolumeRole.READER, IdRanges.NONE, IdRanges.NONE, null);
+        assertEquals(nobody, privileges(host));
+        assertEquals(nobody, PrivilegesCodec.decode(server.mount("web").open().getRights()));
+        assertEquals(Errno.ENOENT.number(), open(demoted, "main").getErrno());
+        assertFalse(privileges(leaver).hasGid(500));
+        assertEquals(VolumeRole.READER, privileges(promoted).role());
+        change(TestUsers.hostSet(longName, WRITER));
+        restart("true");
+        assertEquals(WRITER, privileges(host));
+    }
+
+    private static ChangePeopleRequest.Builder grant(String name, RoleValue role) {
+        return order(PeopleAction.ROLE_GRANT, name).setVolume("main").setRole(role);
     }
 
     @Test

@@ -392,7 +392,9 @@ public final class AdminConnection implements AutoCloseable {
     /** Makes a call, and repeats it after a failover. The reply may be a refusal. */
     public <Q extends Message, R extends Message> R call(Rpc<Q, R> rpc, Q request)
             throws InterruptedException {
-        return call(rpc, request, CALL_TIMEOUT_MS);
+        // A change of permissions first lets the affected mounts store their changes.
+        boolean waitsForMounts = rpc == Rpcs.CHANGE_PEOPLE || rpc == Rpcs.CHANGE_KEYS;
+        return call(rpc, request, (waitsForMounts ? 2 : 1) * CALL_TIMEOUT_MS);
     }
 
     /**

@@ -87,7 +87,7 @@ public final class GroupCommand {
 
     @Command(
             name = "leave",
-            description = {"Takes a user out of a group.", UserChangeCommand.LOSS})
+            description = {"Takes a user out of a group.", UserChangeCommand.NARROWING})
     static final class Leave extends UserChangeCommand {
         @Parameters(index = "0", paramLabel = "GROUP", description = "Name of the group.")
         String group = "";

@@ -36,7 +36,7 @@ public final class HostCommand {
             name = "set",
             description = {
                 "Sets the role and the ids of a host. New permissions take effect at the next mount.",
-                UserChangeCommand.LOSS
+                UserChangeCommand.NARROWING
             })
     static final class SetPrivileges extends UserChangeCommand {
         @Parameters(

@@ -25,7 +25,7 @@ public final class RoleCommand {
             name = "grant",
             description = {
                 "Sets a role. New permissions take effect at the next mount or command.",
-                UserChangeCommand.LOSS
+                UserChangeCommand.NARROWING
             })
     static final class Grant extends UserChangeCommand {
         @Parameters(index = "0", paramLabel = "NAME", description = "Name of a user or a group.")

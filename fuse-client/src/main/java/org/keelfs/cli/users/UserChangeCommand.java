@@ -19,6 +19,10 @@ abstract class UserChangeCommand implements Callable<Integer> {
     static final String LOSS =
             "Mounts that lose a permission are evicted, and lose their unsynced changes.";
 
+    /** Help text for commands that may leave some permissions. */
+    static final String NARROWING =
+            "Mounts that lose a permission first store their changes, for up to 10 s.";
+
     static ChangePeopleRequest.Builder of(PeopleAction action, String name) {
         return ChangePeopleRequest.newBuilder().setAction(action).setName(name);
     }

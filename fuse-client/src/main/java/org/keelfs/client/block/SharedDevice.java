@@ -137,6 +137,7 @@ final class SharedDevice implements BlockDevice, Attachment {
 
     @Override
     public void write(long offset, ByteBuffer source) {
+        advanceCounters();
         sectors.write(this::epochsForWriting, offset, source, _ -> {});
     }
 
@@ -157,7 +158,16 @@ final class SharedDevice implements BlockDevice, Attachment {
 
     @Override
     public void trim(long offset, long length) {
+        advanceCounters();
         sectors.forEachRun(offset, length, chunkSectors, (chunk, run, _) -> io.trim(chunk, run));
+    }
+
+    /**
+     * Raises the counters of timestamps to the server's time in microseconds. A dead host may have
+     * left a write on a minority that the next writer does not ask, and the later write must win.
+     */
+    private void advanceCounters() {
+        long _ = parts.io().counterAbove(parts.session().serverTimeMs() * 1_000);
     }
 
     @Override

@@ -135,6 +135,7 @@ final class LockCalls {
                         && answer.status() != Status.STALE
                         && reply.getServerIncarnation() == session.serverIncarnation()) {
                     note(s, sent.op, answer);
+                    s.onProof(reply.getProof());
                     s.setSent(null);
                     return answer;
                 }
@@ -195,7 +196,8 @@ final class LockCalls {
                         .setSequence(sequence.incrementAndGet())
                         .setInode(s.inode.value())
                         .setServerIncarnation(server.incarnation())
-                        .setOnlyShared(onlyShared);
+                        .setOnlyShared(onlyShared)
+                        .setProof(s.proof);
         LockCodec.encode(op, request);
         LockReply reply = server.ask(Rpcs.LOCK, request.build());
         return reply == null ? null : LockCodec.decode(reply);

@@ -27,6 +27,7 @@ import org.keelfs.lock.LockOp;
 import org.keelfs.lock.LockOwner;
 import org.keelfs.lock.RangeLock;
 import org.keelfs.model.InodeId;
+import org.keelfs.wire.proto.MetadataProto.LockProof;
 
 /**
  * The state of the mount's file locks on one inode: the locks held, the waiting calls, and the
@@ -92,6 +93,9 @@ final class LockedInode {
 
     /** Whether this mount grants the locks itself. */
     boolean delegated;
+
+    /** The server's last signed list of this mount's locks, for a reclaim. */
+    volatile LockProof proof = LockProof.getDefaultInstance();
 
     /** Removed from the table. A thread that still has this object must look the inode up again. */
     volatile boolean forgotten;
@@ -422,5 +426,11 @@ final class LockedInode {
         setSent(null);
         pendingOps.clear();
         waiters.values().forEach(Waiter::wakeToAskAgain);
+    }
+
+    synchronized void onProof(LockProof next) {
+        if (next.getNumber() > proof.getNumber()) {
+            proof = next;
+        }
     }
 }

@@ -173,6 +173,7 @@ public final class LockedInodes {
                                 && calls.isCurrent(notice.getSession());
                 if (now) {
                     s.got(waiter.want, waiter.want.lock(notice.getSession(), host));
+                    s.onProof(notice.getProof());
                     waiter.granted = true;
                 }
                 waiter.wakeToAskAgain();

@@ -116,7 +116,8 @@ public final class MetadataSession implements AutoCloseable {
         this.rpc =
                 new FreezableCaller(
                         connect.apply(
-                                new ServerRequests(listener, news, this::isCurrent, blocking)));
+                                new ServerRequests(
+                                        listener, news, this::isCurrent, this::renew, blocking)));
         this.opener = new SessionOpener(config, deadlines, listener, rpc, pauses::pauseLongest);
     }
 

@@ -1,5 +1,6 @@
 package org.keelfs.client.meta;
 
+import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.client.restart.Fact;
@@ -9,6 +10,7 @@ import org.keelfs.client.restart.MountRecord.Facts;
 import org.keelfs.model.SessionPrivileges;
 import org.keelfs.schema.InodePool;
 import org.keelfs.wire.PrivilegesCodec;
+import org.keelfs.wire.proto.MetadataProto.CallerValue;
 import org.keelfs.wire.proto.MetadataProto.InodePoolValue;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
 import org.keelfs.wire.proto.MetadataProto.RenewReply;
@@ -25,7 +27,7 @@ import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
 final class OpenSession {
     final long id;
     final VolumeInfo volume;
-    final SessionPrivileges privileges;
+
     final long leaseTermMs;
     final long renewMs;
     public final CommandNumbers commands;
@@ -45,6 +47,11 @@ final class OpenSession {
 
     /** The incarnation from which all leases and locks are reclaimed. */
     private volatile long reclaimedIncarnation;
+
+    /** The permissions, which renewals can narrow. */
+    volatile SessionPrivileges privileges;
+
+    private volatile boolean narrowed;
 
     /** The inode numbers from the latest reply. */
     volatile InodePool pool;
@@ -140,6 +147,14 @@ final class OpenSession {
      * new suspension.
      */
     public synchronized boolean learn(RenewReply reply) {
+        if (reply.hasRights()) {
+            SessionPrivileges left =
+                    privileges.intersect(PrivilegesCodec.decode(reply.getRights()));
+            if (!left.equals(privileges)) {
+                privileges = left;
+                narrowed = true;
+            }
+        }
         boolean later = reply.getServerIncarnation() > incarnation;
         if (later) {
             suspended = reply.getSuspended();
@@ -213,6 +228,24 @@ final class OpenSession {
     SubmitRequest request(long first, BatchSource batch) {
         SubmitRequest.Builder request = request(first);
         batch.addTo(request);
+        if (narrowed) {
+            request.getCommandsBuilderList().forEach(command -> narrow(command.getCallerBuilder()));
+        }
         return request.build();
+    }
+
+    /**
+     * Drops the groups and capabilities that the session has lost since it accepted a command. The
+     * server would refuse the command even if its user may make the change without them.
+     */
+    private void narrow(CallerValue.Builder caller) {
+        SessionPrivileges left = privileges;
+        if (left.hasUid(caller.getUid())) {
+            List<Integer> groups = caller.getGroupsList().stream().filter(left::hasGid).toList();
+            caller.clearCapabilities().clearMapped().clearGroups().addAllGroups(groups);
+            if (!left.hasGid(caller.getGid())) {
+                caller.setGid(SessionPrivileges.NOBODY);
+            }
+        }
     }
 }

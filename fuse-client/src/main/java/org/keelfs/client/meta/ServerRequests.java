@@ -11,6 +11,7 @@ import org.keelfs.wire.proto.MetadataProto.LockNoticeReply;
 import org.keelfs.wire.proto.MetadataProto.LockNoticeRequest;
 import org.keelfs.wire.proto.MetadataProto.RecallReply;
 import org.keelfs.wire.proto.MetadataProto.RecallRequest;
+import org.keelfs.wire.proto.SnapshotProto.SyncMountRequest;
 
 /**
  * Handles the requests that the metadata server sends to a mount, such as lease recalls, by passing
@@ -18,10 +19,15 @@ import org.keelfs.wire.proto.MetadataProto.RecallRequest;
  * acknowledged and ignored. Runs on an event loop, and never blocks.
  *
  * @param isCurrent whether a session id is that of the mount's current session
+ * @param renew renews the session, and waits for that
  * @param blocking runs tasks that wait, each on a thread of its own
  */
 record ServerRequests(
-        SessionListener listener, ServerNews news, LongPredicate isCurrent, Executor blocking)
+        SessionListener listener,
+        ServerNews news,
+        LongPredicate isCurrent,
+        Runnable renew,
+        Executor blocking)
         implements RpcHandler {
 
     @Override
@@ -33,6 +39,13 @@ record ServerRequests(
             blocking.execute(() -> news.onQuotaNotice(request));
         } else if (method == Rpcs.DIAGNOSE) {
             blocking.execute(() -> request.reply(listener.diagnose()));
+        } else if (method == Rpcs.SYNC_MOUNT
+                && request.decode(SyncMountRequest.parser()).getNarrows()) {
+            blocking.execute(
+                    () -> {
+                        renew.run(); // The reply has the new permissions.
+                        listener.onSnapshotStep(request);
+                    });
         } else if (method == Rpcs.SYNC_MOUNT || method == Rpcs.YIELD) {
             listener.onSnapshotStep(request);
         } else if (method == Rpcs.LOCK_NOTICE) {

@@ -37,6 +37,7 @@ record SnapshotSteps(FinalFlush flush, ChunkIo io, Executor blocking) {
                                         request.reply(
                                                 SyncMountReply.newBuilder()
                                                         .setIncomplete(failure != null)
+                                                        .setNarrowed(true)
                                                         .build()));
     }
 }

@@ -174,9 +174,12 @@ final class PackRestoreTest {
                     "three fragments must stay");
 
             cluster.startServer("node4");
-            awaitFindings(cluster, "left degraded main:/file", "left restored -");
+            awaitFindings(cluster, "left restored -", "left restored main:/file");
             cluster.startServer("node5");
-            awaitFindings(cluster, "left restored -");
+            Cluster.await(
+                    SHELL,
+                    "all nodes",
+                    () -> !cluster.admin("fsck").output().contains("copy are off"));
             assertEquals(
                     List.of("repaired restored -"), findings(cluster.admin("fsck", "--repair")));
             cluster.kill9("node1");

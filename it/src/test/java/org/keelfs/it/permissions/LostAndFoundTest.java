@@ -50,8 +50,10 @@ final class LostAndFoundTest {
     sync root/home/own/deep/a root/shared/*
     hold 1001 host/home/own/deep/a 1; hold 1001 host/shared/foreign 2; hold 1 person/shared/b 3; hold 1 private/secret-name 4
 
-    keelfs host set host --role writer --uids 1000-1998 --dir "$RUN" >/dev/null
-    keelfs group leave team alice --dir "$RUN" >/dev/null
+    paused=$(pgrep -f "java .* $HOME/(host|person|private)$"); kill -STOP $paused
+    keelfs session list --dir "$RUN" | awk -v own="$RUN/" 'NR > 1 && !index($0, own) { print $1 }' |
+      xargs -P 3 -n 1 keelfs session evict --dir "$RUN" &>evictions || cat evictions
+    kill -CONT $paused
     await '[ $(cat host.log person.log private.log | grep -cE "are kept in|for the next mount") = 4 ]'
     grep '/shared/foreign wait in .*spool' host.log | grep -o 'lost+found does not.*'
     (cd root; find . -path '*lost+found*' -printf '%p %m %U\\n' | sed -E 's|/[^/]*Z|/TIME|; s|/[0-9]+-|/N-|; s|-[0-9a-f]{8}|-X|' | LC_ALL=C sort)

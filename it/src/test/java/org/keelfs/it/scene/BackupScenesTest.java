@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.keelfs.it.system.host.VirtualTime.MS;
 import static org.keelfs.it.system.host.VirtualTime.S;
 
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -141,6 +142,34 @@ final class BackupScenesTest {
         file.save(mount(run), 2);
         restoreExactly(run, backup);
         file.assertHas(mount(run), 1);
+    }
+
+    @Scene(ONE_MOUNT)
+    void anInexactRestoreWithholdsLaterContentsUntilItIsAccepted(Simulation run) {
+        var before = MountShell.on(run, 1);
+        before.append("changed", "public");
+        before.append("only-read", "same");
+        Path backup = backUp(run, "backup");
+        run.cluster().require("metadata backup --release");
+        VirtualTime.sleep(2 * SETTLE_NS);
+        before.write("changed", 0, "secret".getBytes(StandardCharsets.UTF_8));
+        // The next mount seals each chunk that it reads.
+        mount(run).kill();
+        mount(run).start();
+        assertEquals("same", MountShell.on(run, 1).text("only-read"));
+        stopMountsAndServer(run);
+        restore(run, backup.toString());
+        VirtualTime.sleep(SETTLE_NS);
+        mount(run).start();
+
+        var after = MountShell.on(run, 1);
+        assertEquals("same", after.text("only-read"));
+        assertEquals(1, run.cluster().status().getMissingChunks());
+        String report = run.cluster().keelfs("fsck").output();
+        assertTrue(report.contains("left restored main:/changed"), report);
+        assertNotEquals(0, run.cluster().keelfs("get changed " + backup + ".changed").exitCode());
+        run.cluster().require("fsck --repair");
+        assertEquals("secret", after.text("changed"));
     }
 
     /** Another program fills one of three disks for a minute, twice. */

@@ -163,8 +163,8 @@ final class CheckRun implements Runnable {
     // ---- a restored database ----
 
     private void checkRestore() throws InterruptedException {
+        var search = new ReplicaSearch(parts, report, repairs);
         if (parts.log().readCommitted(Restores::isPending)) {
-            var search = new ReplicaSearch(parts, report);
             search.run();
             boolean waits = search.waitsForUnknownNodes();
             boolean ended = repairs && !waits && search.endRestore();
@@ -186,10 +186,14 @@ final class CheckRun implements Runnable {
         var missing = new ListedFindings<Finding>(_ -> false);
         for (List<ChunkRow> rows : ReplicaSearch.missing(parts.log())) {
             for (ChunkRow row : rows) {
+                boolean isLater = search.withheld().contains(row.id());
                 String detail =
                         row.id()
-                                + ": not found after the restore; the file may have been deleted since the copy";
-                missing.add(new Finding(Finding.Kind.LOST, row.inode(), row.id(), detail, null));
+                                + (isLater
+                                        ? ": written or packed since the copy; check the file's permissions before --repair makes it readable"
+                                        : ": not found after the restore; the file may have been deleted since the copy");
+                var kind = isLater ? Finding.Kind.RESTORED : Finding.Kind.LOST;
+                missing.add(new Finding(kind, row.inode(), row.id(), detail, null));
             }
             report.onRows(0);
         }

@@ -152,7 +152,8 @@ public final class Fsck {
                                 if (Thread.currentThread().isInterrupted()) {
                                     throw new CancellationException();
                                 }
-                            });
+                            },
+                            false);
             replicas.run();
             replicas.judge();
         } catch (CancellationException | InterruptedException _) {

@@ -149,17 +149,25 @@ final class PackSearch {
     }
 
     /**
-     * The change that makes a chunk a packed one. Null if the pack has fewer than k fragments, or
-     * is of another volume.
+     * The row of a chunk's later pack. Null if it has fewer than k fragments, or is of another
+     * volume.
      */
-    ChunkChange.@Nullable Repacked repack(ChunkRow row, PackName name) throws InterruptedException {
+    @Nullable PackRow find(ChunkRow row, PackName name) throws InterruptedException {
         PackRow known = log.readCommitted(tables -> tables.packs().pack(name.pack()));
         PackRow pack = known == null ? fromLabels(name) : known;
         InodeRow file = log.readCommitted(tables -> Chunks.fileOf(tables, row));
-        if (pack == null
-                || lost.contains(pack.id())
-                || !FragmentLabel.nameOf(pack).equals(name)
-                || (file != null && file.volume() != pack.volume())) {
+        return pack == null
+                        || lost.contains(pack.id())
+                        || !FragmentLabel.nameOf(pack).equals(name)
+                        || (file != null && file.volume() != pack.volume())
+                ? null
+                : pack;
+    }
+
+    /** The change that makes a chunk a packed one, or null if the pack is not found. */
+    ChunkChange.@Nullable Repacked repack(ChunkRow row, PackName name) throws InterruptedException {
+        PackRow pack = find(row, name);
+        if (pack == null) {
             return null;
         }
         repacked = true;

@@ -55,6 +55,29 @@ final class ReplicaChoice {
                                 && empty.stream().anyMatch(r -> isSealedSince(row, r))));
     }
 
+    /** Whether the replica can have sectors that were written after the backup. */
+    static boolean mayBeLater(ChunkRow row, Replica replica) {
+        return !row.isFrozen()
+                && holds(replica)
+                && (row.hint() instanceof Hint hint
+                        ? replica.sealed() >= hint.sealed()
+                                && !replica.digest().equals(hint.digest())
+                        : isSealedSince(row, replica));
+    }
+
+    /**
+     * Whether a replica that {@link #mayBeLater} has such sectors. Readers raise the epoch too, and
+     * a writer can continue in the epoch of the last one.
+     *
+     * @param writtenIn the highest epoch in its timestamps, or 0 if that is unknown
+     */
+    static boolean isLater(ChunkRow row, long writtenIn) {
+        return row.hint() != null
+                || writtenIn == 0
+                || writtenIn > row.epoch()
+                || (writtenIn == row.epoch() && !row.opened());
+    }
+
     private static boolean hadSectors(ChunkRow row) {
         return row.hint() instanceof Hint hint && !hint.digest().equals(Digest.EMPTY);
     }

@@ -14,6 +14,7 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Pages;
 import org.keelfs.metadata.layout.rules.ChunkChange;
 import org.keelfs.metadata.log.MetadataLog;
@@ -54,6 +55,13 @@ final class ReplicaSearch {
 
     private static final long PAUSE_MS = 250;
 
+    /** Limit of {@link #withheld}, which only improves the report. */
+    private static final int WITHHELD_MAX = 100_000;
+
+    /** Chunks that were found, but stay missing because they have later contents. */
+    private final Set<ChunkId> withheld = new HashSet<>();
+
+    private final boolean acceptsLater;
     private final Fsck.Parts parts;
     private final TableCheck.Steps steps;
 
@@ -65,7 +73,12 @@ final class ReplicaSearch {
     private boolean isResizing;
     private PackSearch packs;
 
-    ReplicaSearch(Fsck.Parts parts, TableCheck.Steps steps) {
+    /**
+     * @param acceptsLater whether files may show what was written after the backup, although they
+     *     have their older permissions again
+     */
+    ReplicaSearch(Fsck.Parts parts, TableCheck.Steps steps, boolean acceptsLater) {
+        this.acceptsLater = acceptsLater;
         this.parts = parts;
         this.steps = steps;
         this.packs = newPackSearch();
@@ -95,6 +108,11 @@ final class ReplicaSearch {
                 done = searchMissing();
             }
         }
+    }
+
+    /** The missing chunks that accepting the restore would bring back, with later contents. */
+    Set<ChunkId> withheld() {
+        return withheld;
     }
 
     /** The unreachable nodes, which may have replicas that the search has not seen. */
@@ -288,24 +306,20 @@ final class ReplicaSearch {
     private boolean search(List<ChunkRow> rows, long upTo) throws InterruptedException {
         List<List<Replica>> found = ask(rows, row -> row.replicas().nodes());
         Set<ChunkId> moved = new HashSet<>();
+        Set<ChunkId> inspected = new HashSet<>();
         for (int i = 0; i < rows.size(); i++) {
+            ChunkRow row = rows.get(i);
             if (!found.get(i).stream().allMatch(r -> r.votes() && ReplicaChoice.holds(r))) {
-                moved.add(rows.get(i).id());
+                moved.add(row.id());
+                inspected.add(row.id());
+            } else if (withholds()
+                    && found.get(i).stream().anyMatch(r -> ReplicaChoice.mayBeLater(row, r))) {
+                inspected.add(row.id());
             }
         }
-        List<NodeId> all = onExecutor(() -> present(true));
-        List<List<Replica>> elsewhere =
-                ask(
-                        rows,
-                        row ->
-                                all.stream()
-                                        .filter(
-                                                id ->
-                                                        moved.contains(row.id())
-                                                                && !row.replicas().contains(id))
-                                        .toList());
+        List<List<Replica>> elsewhere = askOthers(rows, moved);
         List<Long> fresh = onExecutor(() -> rows.stream().map(_ -> parts.epochs().draw()).toList());
-        var facts = packs.inspect(moved);
+        var facts = packs.inspect(inspected);
         var tombstones = PackSearch.tombstones(facts);
         List<ChunkChange> changes = new ArrayList<>();
         List<ChunkChange> repacked = new ArrayList<>();
@@ -317,6 +331,13 @@ final class ReplicaSearch {
                             .toList();
             var told = tombstones.getOrDefault(row.id(), List.of());
             PackName name = packs.choose(row, replicas, told);
+            if (withholds() && hasLaterContents(row, name, replicas, facts)) {
+                if (withheld.size() < WITHHELD_MAX) {
+                    withheld.add(row.id());
+                }
+                changes.add(new ChunkChange.Searched(row.id(), null, fresh.get(i)));
+                continue;
+            }
             if (name != null && packs.repack(row, name) instanceof ChunkChange change) {
                 repacked.add(change);
                 continue;
@@ -346,6 +367,45 @@ final class ReplicaSearch {
         steps.onRows(rows.size());
         return CheckWaits.await(
                 parts.log().submitSynced(new RestoreStep.Found(restore, changes, upTo)));
+    }
+
+    /** Asks the nodes outside the replica sets about the chunks that may have moved. */
+    private List<List<Replica>> askOthers(List<ChunkRow> rows, Set<ChunkId> moved)
+            throws InterruptedException {
+        List<NodeId> all = onExecutor(() -> present(true));
+        return ask(
+                rows,
+                row ->
+                        all.stream()
+                                .filter(
+                                        id ->
+                                                moved.contains(row.id())
+                                                        && !row.replicas().contains(id))
+                                .toList());
+    }
+
+    private boolean withholds() {
+        return !isHeld && !acceptsLater;
+    }
+
+    /** A later pack has no timestamps, so it may have any contents. */
+    private boolean hasLaterContents(
+            ChunkRow row,
+            @Nullable PackName name,
+            List<Replica> replicas,
+            Map<FragmentQuery.Held, ChunkFacts> facts)
+            throws InterruptedException {
+        for (Replica replica : replicas) {
+            ChunkFacts told =
+                    facts.getOrDefault(
+                            new FragmentQuery.Held(replica.node(), row.id()),
+                            ChunkFacts.getDefaultInstance());
+            if (ReplicaChoice.mayBeLater(row, replica)
+                    && ReplicaChoice.isLater(row, told.getWrittenIn())) {
+                return true;
+            }
+        }
+        return name != null && !row.isFrozen() && packs.find(row, name) != null;
     }
 
     private void onFound(

@@ -32,6 +32,7 @@ final class KnownCertificates {
         this.rows = tables.authority();
         tables.revocations().stream()
                 .filter(row -> !row.name().startsWith(RevocationRow.OF_KEYS))
+                .filter(row -> !row.name().startsWith(RevocationRow.OF_REDUCTIONS))
                 .forEach(row -> revokedUntilMs.put(row.name(), row.untilMs()));
         for (NodeRow node : tables.nodes()) {
             inUse.put(node.name(), status(Role.NODE, 0));

@@ -347,6 +347,12 @@ public final class LeaseDriver implements LeaseEffects {
         drain();
     }
 
+    /** See {@link LeaseTable#recallAll}. */
+    public void recallAll(SessionId session) {
+        table.recallAll(session, clock.nanoTime(), this);
+        drain();
+    }
+
     public void evictNow(SessionId session, String why) {
         table.onEvict(session, why, clock.nanoTime(), this);
         drain();

@@ -22,6 +22,7 @@ import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.LockCodec;
 import org.keelfs.wire.proto.MetadataProto.LockNoticeRequest;
+import org.keelfs.wire.proto.MetadataProto.LockProof;
 import org.keelfs.wire.proto.MetadataProto.LockReply;
 import org.keelfs.wire.proto.MetadataProto.LockRequest;
 import org.keelfs.wire.proto.MetadataProto.LockStatus;
@@ -43,10 +44,12 @@ public final class LockDriver implements LockEffects {
     private static final long NOTICE_TIMEOUT_MS = 5_000;
 
     private final LockTable table;
+    private final LockProofs proofs;
     private final Sessions sessions;
     private final Clock clock;
 
-    public LockDriver(LockTable table, Sessions sessions, Clock clock) {
+    public LockDriver(LockTable table, LockProofs proofs, Sessions sessions, Clock clock) {
+        this.proofs = proofs;
         this.table = table;
         this.sessions = sessions;
         this.clock = clock;
@@ -69,9 +72,22 @@ public final class LockDriver implements LockEffects {
                         this);
         if (answer.status() == LockResult.Status.GRACE) {
             rpc.fail(RpcStatus.BUSY, "locks are being reclaimed, or too many are held");
-        } else {
-            rpc.reply(LockCodec.encode(answer, incarnation));
+            return;
         }
+        var inode = new InodeId(request.getInode());
+        LockReply.Builder reply = LockCodec.encode(answer, incarnation).toBuilder();
+        if (op instanceof LockOp.Reclaim claim) {
+            if (answer.status() == LockResult.Status.DONE
+                    && session.privileges().isUnprivileged()) {
+                proofs.onReclaimed(
+                        session.id(),
+                        inode,
+                        proofs.rank(session.id(), inode, claim, request.getProof()));
+            }
+        } else if (proofs.issue(session.id(), inode) instanceof LockProof proof) {
+            reply.setProof(proof);
+        }
+        rpc.reply(reply.build());
     }
 
     /**
@@ -84,18 +100,23 @@ public final class LockDriver implements LockEffects {
                 LockReply.newBuilder().setStatus(status).setServerIncarnation(incarnation).build());
     }
 
-    /** See {@link LockTable#releaseFalseClaims}. Returns an empty list for other requests. */
+    /**
+     * See {@link LockTable#releaseFalseClaims}. Returns an empty list for other requests.
+     *
+     * @param isUnprivileged tells the sessions whose claims always yield to one with the role root
+     */
     public List<SessionId> releaseFalseClaims(
-            SessionId session, LockRequest request, Predicate<SessionId> mayLie) {
-        return request.hasReclaim() && decoded(request) instanceof LockOp.Reclaim reclaim
-                ? table.releaseFalseClaims(
-                        session,
-                        new InodeId(request.getInode()),
-                        reclaim,
-                        mayLie,
-                        clock.nanoTime(),
-                        this)
-                : List.of();
+            Session session, LockRequest request, Predicate<SessionId> isUnprivileged) {
+        if (!(request.hasReclaim() && decoded(request) instanceof LockOp.Reclaim reclaim)) {
+            return List.of();
+        }
+        var inode = new InodeId(request.getInode());
+        Predicate<SessionId> lies = isUnprivileged;
+        if (session.privileges().isUnprivileged()) {
+            long rank = proofs.rank(session.id(), inode, reclaim, request.getProof());
+            lies = other -> !other.equals(session.id()) && proofs.isBelow(other, inode, rank);
+        }
+        return table.releaseFalseClaims(session.id(), inode, reclaim, lies, clock.nanoTime(), this);
     }
 
     private static LockOp decoded(LockRequest request) {
@@ -146,12 +167,15 @@ public final class LockDriver implements LockEffects {
 
     @Override
     public void waitEnded(SessionId session, InodeId inode, long waiter, boolean granted) {
-        send(
-                session,
+        var notice =
                 LockNoticeRequest.newBuilder()
                         .setInode(inode.value())
                         .setWaiter(waiter)
-                        .setGranted(granted));
+                        .setGranted(granted);
+        if (granted && proofs.issue(session, inode) instanceof LockProof proof) {
+            notice.setProof(proof);
+        }
+        send(session, notice);
     }
 
     private void send(SessionId to, LockNoticeRequest.Builder notice) {

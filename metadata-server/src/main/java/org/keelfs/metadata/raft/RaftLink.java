@@ -241,9 +241,14 @@ public final class RaftLink implements RaftServerRpc {
         if (peer == null) {
             throw new IOException("no address of " + header.getReplyId().toStringUtf8());
         }
+        RaftPort open = port;
+        if (open == null) {
+            throw new IOException("this metadata server starts");
+        }
         var request =
                 RaftRequest.newBuilder()
                         .setKind(kind)
+                        .setKnownIndex(open.progress().of(peer.getId().toString()))
                         .setMessage(UnsafeByteOperations.unsafeWrap(message.toByteArray()))
                         .build();
         try {
@@ -255,6 +260,7 @@ public final class RaftLink implements RaftServerRpc {
                 onHeard(header, answer, 0);
                 throw new IOException("the disk of " + peer.getId() + " hangs");
             }
+            open.progress().requireOwn(answer.getKnownIndex());
             return answer;
         } catch (ExecutionException | RejectedExecutionException e) {
             throw new IOException(peer.getId() + " did not respond", e);

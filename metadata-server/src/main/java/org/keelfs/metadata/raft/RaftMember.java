@@ -79,6 +79,9 @@ public final class RaftMember implements AutoCloseable {
      */
     private static final long SYNC_STORE_NS = 5_000_000_000L;
 
+    /** How much of {@link MemberProgress} is forgotten if all members are killed at once. */
+    private static final long STORE_PROGRESS_NS = 60_000_000_000L;
+
     /**
      * What a member needs from its server.
      *
@@ -110,6 +113,7 @@ public final class RaftMember implements AutoCloseable {
     private final CommittedStore store;
     private final TableMachine machine;
     private final VoteFile vote;
+    private final MemberProgress progress;
     private final RaftServer server;
     private final RaftServer.Division division;
 
@@ -121,6 +125,7 @@ public final class RaftMember implements AutoCloseable {
     private volatile boolean closed;
     private long usedTerm = -1;
     private long storeSyncedNs = System.nanoTime();
+    private long progressStoredNs = System.nanoTime();
 
     /**
      * Opens the database and starts Ratis.
@@ -137,6 +142,7 @@ public final class RaftMember implements AutoCloseable {
         vote = new VoteFile(storage, setup.onFatal());
         store = new CommittedStore(setup.database(), setup.budget());
         try {
+            MemberProgress.requireNotRefused(setup);
             RaftLogCheck.sync(storage);
             RaftLogCheck.requireWhole(setup, file, storage, store.position());
             vote.recover();
@@ -151,13 +157,14 @@ public final class RaftMember implements AutoCloseable {
             server.start();
             division = server.getDivision(group);
             requireSameAddress();
+            progress = new MemberProgress(setup, division);
         } catch (IOException | RuntimeException e) {
-            close();
+            stop();
             throw e instanceof CompletionException
                     ? RaftLogCheck.damaged(setup, String.valueOf(e.getCause()))
                     : new IOException(e.getMessage(), e);
         }
-        var port = new RaftPort(server, storage, vote, setup);
+        var port = new RaftPort(server, storage, vote, progress, setup);
         link.serve(port);
         var _ =
                 watching.scheduleWithFixedDelay(
@@ -450,6 +457,10 @@ public final class RaftMember implements AutoCloseable {
             store.sync();
             storeSyncedNs = System.nanoTime();
         }
+        if (System.nanoTime() - progressStoredNs >= STORE_PROGRESS_NS) {
+            progress.store();
+            progressStoredNs = System.nanoTime();
+        }
     }
 
     CompletableFuture<RaftClientReply> snapshot() throws IOException {
@@ -515,6 +526,11 @@ public final class RaftMember implements AutoCloseable {
 
     @Override
     public void close() throws IOException {
+        progress.store();
+        stop();
+    }
+
+    private void stop() throws IOException {
         closed = true;
         var _ = watching.shutdownNow();
         RatisLog own = log;

@@ -44,6 +44,7 @@ final class RaftPort implements RpcHandler, AutoCloseable {
     private final RaftServer server;
     private final Path storage;
     private final VoteFile vote;
+    private final MemberProgress progress;
     private final BooleanSupplier isDiskFull;
     private final IntSupplier syncMs;
     private final LongSupplier lastErrorMs;
@@ -53,7 +54,13 @@ final class RaftPort implements RpcHandler, AutoCloseable {
     /**
      * @param storage Ratis' directory of the group
      */
-    RaftPort(RaftServer server, Path storage, VoteFile vote, RaftMember.Setup setup) {
+    RaftPort(
+            RaftServer server,
+            Path storage,
+            VoteFile vote,
+            MemberProgress progress,
+            RaftMember.Setup setup) {
+        this.progress = progress;
         this.vote = vote;
         this.server = server;
         this.storage = storage;
@@ -105,9 +112,10 @@ final class RaftPort implements RpcHandler, AutoCloseable {
             if (rpc.isCancelled()) {
                 throw new IOException("the caller has left");
             }
-            byte[] reply = handle(rpc, request).toByteArray();
+            var state = state();
+            byte[] reply = handle(rpc, request, state).toByteArray();
             rpc.reply(
-                    state().setMessage(UnsafeByteOperations.unsafeWrap(reply))
+                    state.setMessage(UnsafeByteOperations.unsafeWrap(reply))
                             .setDiskFull(isDiskFull.getAsBoolean())
                             .setHeldMs((int) ((System.nanoTime() - arrivedNs) / 1_000_000))
                             .build());
@@ -116,26 +124,27 @@ final class RaftPort implements RpcHandler, AutoCloseable {
         }
     }
 
-    private MessageLite handle(RpcRequest rpc, RaftRequest request) throws IOException {
+    private MessageLite handle(RpcRequest rpc, RaftRequest request, RaftReply.Builder state)
+            throws IOException {
         ByteBuffer bytes = request.getMessage().asReadOnlyByteBuffer();
         return switch (request.getKind()) {
             case APPEND_ENTRIES -> {
                 var message = AppendEntriesRequestProto.parseFrom(bytes);
-                check(rpc, message.getServerRequest());
+                state.setKnownIndex(check(rpc, request, message.getServerRequest()));
                 AppendEntriesReplyProto reply = server.appendEntries(message);
                 syncTerm(reply.getTerm());
                 yield reply;
             }
             case REQUEST_VOTE -> {
                 var message = RequestVoteRequestProto.parseFrom(bytes);
-                check(rpc, message.getServerRequest());
+                state.setKnownIndex(check(rpc, request, message.getServerRequest()));
                 RequestVoteReplyProto reply = server.requestVote(message);
                 syncVote();
                 yield reply;
             }
             case INSTALL_SNAPSHOT -> {
                 var message = InstallSnapshotRequestProto.parseFrom(bytes);
-                check(rpc, message.getServerRequest());
+                state.setKnownIndex(check(rpc, request, message.getServerRequest()));
                 InstallSnapshotReplyProto reply = server.installSnapshot(message);
                 syncTerm(reply.getTerm());
                 if (message.getSnapshotChunk().getDone()) {
@@ -146,7 +155,7 @@ final class RaftPort implements RpcHandler, AutoCloseable {
             }
             case START_ELECTION -> {
                 var message = StartLeaderElectionRequestProto.parseFrom(bytes);
-                check(rpc, message.getServerRequest());
+                state.setKnownIndex(check(rpc, request, message.getServerRequest()));
                 yield server.startLeaderElection(message);
             }
             case UNRECOGNIZED -> throw new IOException("unknown message");
@@ -155,14 +164,21 @@ final class RaftPort implements RpcHandler, AutoCloseable {
 
     /**
      * Checks the sender and the addressee, so that a new member at the address of an old one does
-     * not respond in its place.
+     * not respond in its place. Returns the known progress of the sender.
      */
-    private void check(RpcRequest rpc, RaftRpcRequestProto header) throws IOException {
+    private long check(RpcRequest rpc, RaftRequest request, RaftRpcRequestProto header)
+            throws IOException {
         String sender = MemberFile.nameOf(header.getRequestorId().toStringUtf8());
         if (!sender.equals(rpc.peer().commonName())
                 || !header.getReplyId().equals(server.getId().toByteString())) {
             throw new IOException("the message is from or for another member");
         }
+        progress.requireOwn(request.getKnownIndex());
+        return progress.of(header.getRequestorId().toStringUtf8());
+    }
+
+    MemberProgress progress() {
+        return progress;
     }
 
     private void syncTerm(long term) throws IOException {

@@ -3,6 +3,7 @@ package org.keelfs.metadata.restore;
 import java.util.List;
 import org.keelfs.metadata.layout.rules.ChunkChange;
 import org.keelfs.metadata.log.Transaction;
+import org.keelfs.metadata.users.Reduction;
 import org.keelfs.schema.Counter;
 import org.keelfs.schema.RevocationRow;
 import org.keelfs.schema.Tables;
@@ -65,6 +66,7 @@ public sealed interface RestoreStep extends Transaction<Boolean> {
         @Override
         public Boolean apply(Tables tables) {
             rows.forEach(tables::putRevocation);
+            rows.forEach(row -> Reduction.repeat(tables, row));
             // Any change of this value makes the nodes fetch the list.
             tables.addTo(Counter.REVOKED_MS, 1);
             return true;

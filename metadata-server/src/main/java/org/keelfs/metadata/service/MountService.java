@@ -166,8 +166,8 @@ public record MountService(
             throw new RpcException(RpcStatus.REFUSED, inode + " is in another volume");
         }
         boolean forbidden = !mayLock(session, inode, request);
-        if (!session.privileges().isUnprivileged()) {
-            locks.releaseFalseClaims(session.id(), request, gate::isUnprivileged)
+        if (!forbidden) {
+            locks.releaseFalseClaims(session, request, gate::isUnprivileged)
                     .forEach(gate::evictForFalseLock);
         }
         long incarnation = sessions.incarnationOf(session.id());
@@ -212,6 +212,9 @@ public record MountService(
 
     private void layout(RpcRequest rpc, Session session, LayoutRequest request) {
         for (LayoutWant want : request.getWantsList()) {
+            if (want.getShared()) {
+                session.onSharedEpoch();
+            }
             if (session.privileges().isUnprivileged() && want.getNewEpoch() && !want.getWrite()) {
                 gate.budgets().takeEpoch(rpc.callerName(), want.getInode(), want.getChunkIndex());
             }

@@ -22,6 +22,7 @@ import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.nodes.MissedWriteTracker;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
+import org.keelfs.metadata.snapshot.DeviceFences;
 import org.keelfs.metadata.transaction.EndSessionTransaction;
 import org.keelfs.metadata.transaction.SuspendTransaction;
 import org.keelfs.model.InodeId;
@@ -65,6 +66,7 @@ public final class SessionEnds implements LeaseDriver.Port {
     private final LockDriver locks;
     private final RemovalDriver removals;
     private final MissedWriteTracker missedWrites;
+    private final DeviceFences devices;
     private final Map<SessionId, CompletableFuture<Void>> ending = new HashMap<>();
 
     /*
@@ -83,7 +85,9 @@ public final class SessionEnds implements LeaseDriver.Port {
             LeaseTable table,
             LockDriver locks,
             RemovalDriver removals,
-            MissedWriteTracker missedWrites) {
+            MissedWriteTracker missedWrites,
+            DeviceFences devices) {
+        this.devices = devices;
         this.missedWrites = missedWrites;
         this.log = context.log();
         this.executor = context.executor();
@@ -217,7 +221,8 @@ public final class SessionEnds implements LeaseDriver.Port {
                                                 "The suspension of session {} is not recorded",
                                                 id,
                                                 failure);
-                                    } else if (sessions.find(id) != null) {
+                                    } else if (sessions.find(id) instanceof Session open) {
+                                        devices.fenceAfter(open);
                                         locks.suspended(id);
                                         done.accept(
                                                 new LeaseDriver.RecordedSuspension(epoch, fresh));
@@ -244,6 +249,9 @@ public final class SessionEnds implements LeaseDriver.Port {
                                                 id,
                                                 failure);
                                         return;
+                                    }
+                                    if (session != null) {
+                                        devices.fenceAfter(session);
                                     }
                                     onEnded(id, done);
                                     CompletableFuture<Void> waiting = ending.remove(id);

@@ -473,9 +473,11 @@ public final class SessionService {
                         .addAllRevokedNodes(nodes.revocations())
                         .addAllUnreachableNodes(addressesOf(request.getReport()))
                         .setServerIncarnation(incarnationOf(session.id()))
-                        .setSuspended(!leases.table().isActive(session.id()))
-                        .build();
-        CallReplies.send(rpc, recorded.thenApply(_ -> reply));
+                        .setSuspended(!leases.table().isActive(session.id()));
+        if (session.announced().isUnprivileged()) {
+            reply.setRights(PrivilegesCodec.encode(session.announced()));
+        }
+        CallReplies.send(rpc, recorded.thenApply(_ -> reply.build()));
     }
 
     /**

@@ -15,6 +15,7 @@ import org.keelfs.base.Clock;
 import org.keelfs.base.FairBudget;
 import org.keelfs.model.SessionId;
 import org.keelfs.model.SessionPrivileges;
+import org.keelfs.model.VolumeRole;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcPeer;
 import org.keelfs.rpc.RpcRequest;
@@ -71,7 +72,9 @@ public final class Sessions {
         private final int volume;
         private final byte[] mountId;
         private final ByteString subject;
-        private final SessionPrivileges privileges;
+        private SessionPrivileges privileges;
+        private SessionPrivileges announced;
+        private boolean mayShareEpochs;
         private final List<RpcPeer> peers = new ArrayList<>(2);
         private final MountActivity activity;
         private int keyGeneration;
@@ -87,6 +90,7 @@ public final class Sessions {
             activity = new MountActivity(row.site());
             mountId = row.mountId();
             privileges = row.privileges();
+            announced = privileges;
             subject = ByteString.copyFrom(row.certificate());
         }
 
@@ -106,6 +110,28 @@ public final class Sessions {
 
         public SessionPrivileges privileges() {
             return privileges;
+        }
+
+        /**
+         * The permissions that the mount is told to keep to. They shrink before the enforced ones.
+         */
+        public SessionPrivileges announced() {
+            return announced;
+        }
+
+        public void announce(SessionPrivileges narrower) {
+            announced = announced.intersect(narrower);
+        }
+
+        /**
+         * Whether the session may have joined a SHARED epoch, in which it writes without a lease.
+         */
+        public boolean mayShareEpochs() {
+            return mayShareEpochs;
+        }
+
+        public void onSharedEpoch() {
+            mayShareEpochs |= privileges.role() != VolumeRole.READER;
         }
 
         /**
@@ -152,6 +178,13 @@ public final class Sessions {
         slots.takeAnyway(session.subject, 1);
         countRoot(session, 1);
         return session;
+    }
+
+    /** Takes away the permissions of an open session that are not among these. */
+    public void narrow(Session session, SessionPrivileges left) {
+        countRoot(session, -1);
+        session.privileges = session.privileges.intersect(left);
+        countRoot(session, 1);
     }
 
     private void countRoot(Session session, int change) {

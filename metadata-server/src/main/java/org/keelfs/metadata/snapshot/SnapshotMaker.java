@@ -21,9 +21,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
-import org.keelfs.metadata.gc.Fencer;
 import org.keelfs.metadata.layout.Layouts;
-import org.keelfs.metadata.layout.rules.Epochs;
 import org.keelfs.metadata.lease.table.LeaseTable;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
@@ -102,9 +100,8 @@ public final class SnapshotMaker {
             Sessions sessions,
             LeaseTable leases,
             Layouts layouts,
-            Epochs epochs,
-            Fencer fencer) {
-        this.devices = new DeviceFences(context, epochs, fencer);
+            DeviceFences devices) {
+        this.devices = devices;
         this.context = context;
         this.log = context.log();
         this.sessions = sessions;

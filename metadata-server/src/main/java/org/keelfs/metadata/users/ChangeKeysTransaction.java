@@ -183,7 +183,13 @@ public record ChangeKeysTransaction(
         if (advances) {
             advance(tables, asking, next.getGeneration());
         }
-        next.getMembersList().forEach(each -> put(tables, volume, each));
+        for (MemberSlot member : next.getMembersList()) {
+            if (tables.users().member(volume, member.getUser()) instanceof MemberRow last
+                    && last.role().compareTo(PrivilegesCodec.decode(member.getRole())) > 0) {
+                Reduction.MEMBERS.record(tables, owner.revocation(), nowNs / 1_000_000);
+            }
+            put(tables, volume, member);
+        }
         int others = tables.users().members(volume).size() - 1;
         if (others > MessageLimits.VOLUME_MEMBERS_MAX) {
             throw new FsException(

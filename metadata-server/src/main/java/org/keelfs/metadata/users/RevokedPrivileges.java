@@ -1,7 +1,9 @@
 package org.keelfs.metadata.users;
 
 import com.google.protobuf.ByteString;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.metadata.session.Sessions.Session;
@@ -41,15 +43,28 @@ final class RevokedPrivileges {
         return ByteString.fromHex(PeerIdentity.subjectOf(role, name, account));
     }
 
-    boolean isLost(Session session) {
-        SessionPrivileges present = currentPrivileges(session);
-        return present == null || !present.includes(session.privileges());
-    }
+    /**
+     * A session that has lost a permission.
+     *
+     * @param left the permissions that its holder has now, or null if there are none
+     */
+    record Loss(Session session, @Nullable SessionPrivileges left) {}
 
-    /** Whether the session belongs to this user. */
-    boolean isOf(Session session, String user) {
-        UserRow userRow = persons.get(session.subject());
-        return userRow != null && userRow.name().equals(user);
+    /**
+     * @param loggedOut a user whose sessions keep nothing, or empty for none
+     */
+    List<Loss> find(List<Session> sessions, String loggedOut) {
+        List<Loss> lost = new ArrayList<>();
+        for (Session session : sessions) {
+            boolean isLoggedOut =
+                    persons.get(session.subject()) instanceof UserRow user
+                            && user.name().equals(loggedOut);
+            SessionPrivileges left = isLoggedOut ? null : currentPrivileges(session);
+            if (left == null || !left.includes(session.privileges())) {
+                lost.add(new Loss(session, left));
+            }
+        }
+        return lost;
     }
 
     private @Nullable SessionPrivileges currentPrivileges(Session session) {

@@ -155,7 +155,7 @@ final class UserEdit {
             requireVolume(slot.getVolume());
             rows.putSlot(name, slot.getVolume(), slot.getKeyring().toByteArray());
             if (request.hasRole()) {
-                rows.putRole(name, slot.getVolume(), role());
+                putRole(slot.getVolume(), role());
             }
         }
     }
@@ -248,6 +248,7 @@ final class UserEdit {
                     Errno.ENOENT,
                     "'%s' is not in the group '%s'".formatted(name, request.getGroup()));
         }
+        Reduction.GROUPS.record(tables, name, nowMs);
         rows.putUser(user.withGroups(groups));
     }
 
@@ -262,7 +263,15 @@ final class UserEdit {
     void grantRole() {
         requireUserOrGroup();
         requireVolume(request.getVolume());
-        rows.putRole(name, request.getVolume(), role());
+        putRole(request.getVolume(), role());
+    }
+
+    private void putRole(String volume, @Nullable VolumeRole role) {
+        if (rows.role(name, volume) instanceof VolumeRole last
+                && (role == null || role.compareTo(last) < 0)) {
+            Reduction.ROLES.record(tables, name, nowMs);
+        }
+        rows.putRole(name, volume, role);
     }
 
     void revokeRole() {
@@ -273,7 +282,7 @@ final class UserEdit {
                     "'%s' has no role of its own in the volume '%s'; `keelfs role list` shows the roles"
                             .formatted(name, request.getVolume()));
         }
-        rows.putRole(name, request.getVolume(), null);
+        putRole(request.getVolume(), null);
     }
 
     /**
@@ -293,14 +302,15 @@ final class UserEdit {
                     Errno.ENOENT,
                     "there is no host '%s'; `keelfs host list` shows them".formatted(name));
         }
-        rows.putHost(
-                new HostRow(
-                        name,
-                        account,
-                        ChangeUsersTransaction.hostPrivileges(
-                                role(),
-                                PrivilegesCodec.decode(request.getUidsList()),
-                                PrivilegesCodec.decode(request.getGidsList()))));
+        SessionPrivileges next =
+                ChangeUsersTransaction.hostPrivileges(
+                        role(),
+                        PrivilegesCodec.decode(request.getUidsList()),
+                        PrivilegesCodec.decode(request.getGidsList()));
+        if (!next.includes(last == null ? SessionPrivileges.ROOT : last.privileges())) {
+            Reduction.HOST.record(tables, name, nowMs);
+        }
+        rows.putHost(new HostRow(name, account, next));
     }
 
     private VolumeRole role() {

@@ -1,6 +1,7 @@
 package org.keelfs.metadata.users;
 
 import java.security.SecureRandom;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -11,6 +12,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
 import org.keelfs.base.FsException;
+import org.keelfs.base.Futures;
 import org.keelfs.base.Printable;
 import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.log.CallReplies;
@@ -19,6 +21,7 @@ import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.report.UsersReport;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcRequest;
@@ -40,8 +43,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Handles the calls about users, groups, roles and hosts, and evicts the sessions that have lost a
- * permission. Confined to the service's executor.
+ * Handles the calls about users, groups, roles and hosts, and narrows or evicts the sessions that
+ * have lost a permission. Confined to the service's executor.
  */
 public final class UserService {
     private static final Logger LOG = LoggerFactory.getLogger(UserService.class);
@@ -49,11 +52,20 @@ public final class UserService {
     /** The most that the reply message allows. */
     private static final int MOUNTS_SHOWN_MAX = 16;
 
+    /** The changes that leave no revocation. */
+    private static final Set<PeopleAction> ONLY_GIVE =
+            Set.of(
+                    PeopleAction.USER_ADD,
+                    PeopleAction.USER_ENABLE,
+                    PeopleAction.GROUP_ADD,
+                    PeopleAction.GROUP_JOIN);
+
     private final MetadataLog log;
     private final Executor executor;
     private final Clock clock;
     private final Sessions sessions;
     private final LeaseDriver leases;
+    private final Narrowings narrowings;
     private final MetadataGroup group;
     private final Issuing issuing;
     private final long leaseTermNs;
@@ -75,6 +87,7 @@ public final class UserService {
             ServiceContext context,
             Sessions sessions,
             LeaseDriver leases,
+            Narrowings narrowings,
             MetadataGroup group,
             Issuing issuing,
             int leaseTermMs) {
@@ -85,6 +98,7 @@ public final class UserService {
         this.clock = context.clock();
         this.sessions = sessions;
         this.leases = leases;
+        this.narrowings = narrowings;
         this.group = group;
         this.issuing = issuing;
     }
@@ -104,17 +118,17 @@ public final class UserService {
     }
 
     /**
-     * Evicts the sessions that have lost a permission. An earlier leader may have failed between a
-     * change and its evictions.
+     * Narrows or evicts the sessions that have lost a permission. An earlier leader may have failed
+     * to do that after a change.
      */
-    public void evictLost() {
-        int _ = evictLost("");
+    public void enforceLosses() {
+        var _ = enforceLosses(ChangePeopleRequest.getDefaultInstance());
     }
 
     /** A node has brought back revocations that the tables had lost. */
     public void onRestoredRevocations() {
         issuing.refuseRevoked().run();
-        evictLost();
+        enforceLosses();
     }
 
     private <T> T read(Function<UserLists, T> reader) {
@@ -159,7 +173,8 @@ public final class UserService {
                                         new ChangeUsersTransaction(
                                                 request, accountFor(request), nowMs())),
                         executor)
-                .thenApplyAsync(_ -> reply.setEndedSessions(onChanged(request)).build(), executor);
+                .thenComposeAsync(_ -> onChanged(request), executor)
+                .thenApply(ended -> reply.setEndedSessions(ended).build());
     }
 
     private void readKeys(RpcRequest rpc, ReadKeysRequest request) {
@@ -202,17 +217,16 @@ public final class UserService {
                         new SecureRandom().nextLong(),
                         clock.wallNs());
         return log.submitSynced(command)
-                .thenApplyAsync(
-                        advanced -> {
-                            if (advanced) {
-                                issuing.refuseRevoked().run();
+                .thenComposeAsync(
+                        _ -> {
+                            if (!request.hasSet()) {
+                                return CompletableFuture.completedFuture(0);
                             }
-                            if (request.hasSet()) {
-                                evictLost();
-                            }
-                            return ChangeKeysReply.getDefaultInstance();
+                            issuing.refuseRevoked().run();
+                            return enforceLosses(ChangePeopleRequest.getDefaultInstance());
                         },
-                        executor);
+                        executor)
+                .thenApply(_ -> ChangeKeysReply.getDefaultInstance());
     }
 
     private @Nullable String accountFor(ChangePeopleRequest request) {
@@ -229,35 +243,35 @@ public final class UserService {
                 .orElse(null);
     }
 
-    /** Puts a committed change into effect. Returns the number of evicted sessions. */
-    private int onChanged(ChangePeopleRequest request) {
+    /** Puts a committed change into effect. Completes with the number of evicted sessions. */
+    private CompletableFuture<Integer> onChanged(ChangePeopleRequest request) {
         LOG.info("Done: {}", Printable.of(UsersReport.describe(request)));
-        int ended =
-                evictLost(request.getAction() == PeopleAction.USER_PASSWD ? request.getName() : "");
-        if (Set.of(PeopleAction.USER_DISABLE, PeopleAction.USER_PASSWD, PeopleAction.USER_REMOVE)
-                .contains(request.getAction())) {
+        CompletableFuture<Integer> ended = enforceLosses(request);
+        if (!ONLY_GIVE.contains(request.getAction())) {
             issuing.refuseRevoked().run();
         }
         return ended;
     }
 
     /**
-     * @param loggedOut a user whose sessions are all evicted, or empty for none
+     * Evicts the sessions whose holder has no permission left or has had a role revoked, and
+     * narrows the others that have lost a permission. Completes with the number of evicted
+     * sessions.
      */
-    private int evictLost(String loggedOut) {
-        List<Session> lost =
-                log.read(
-                        tables -> {
-                            var privileges = new RevokedPrivileges(tables);
-                            return sessions.all().stream()
-                                    .filter(each -> leases.isOpen(each.id()))
-                                    .filter(
-                                            each ->
-                                                    privileges.isLost(each)
-                                                            || privileges.isOf(each, loggedOut))
-                                    .toList();
-                        });
-        lost.forEach(each -> leases.evictNow(each.id(), "it has lost a permission"));
-        return lost.size();
+    private CompletableFuture<Integer> enforceLosses(ChangePeopleRequest change) {
+        String loggedOut = change.getAction() == PeopleAction.USER_PASSWD ? change.getName() : "";
+        boolean revokes = change.getAction() == PeopleAction.ROLE_REVOKE;
+        List<Session> open =
+                sessions.all().stream().filter(each -> leases.isOpen(each.id())).toList();
+        List<CompletableFuture<Boolean>> evictions = new ArrayList<>();
+        for (var loss : log.read(tables -> new RevokedPrivileges(tables).find(open, loggedOut))) {
+            SessionPrivileges left = loss.left();
+            evictions.add(
+                    left == null || (revokes && !left.includes(loss.session().announced()))
+                            ? narrowings.evict(loss.session())
+                            : narrowings.narrow(loss.session(), left));
+        }
+        return Futures.all(evictions)
+                .thenApply(_ -> (int) evictions.stream().filter(CompletableFuture::join).count());
     }
 }

@@ -173,6 +173,40 @@ class RaftMemberTest {
     }
 
     @Test
+    @Tag("extended")
+    void anOlderCopyOfAMemberIsRefused() throws Exception {
+        second.close();
+        Path copy = scratch.resolve("copy");
+        assertEquals(
+                0,
+                new ProcessBuilder("cp", "-a", second.directory.toString(), copy.toString())
+                        .start()
+                        .waitFor());
+        first.close();
+        first.start();
+        second.start();
+        RatisLog next = TestMember.awaitLeader(first, second).getValue();
+        for (int id = 2; id <= 6; id++) {
+            commit(next, new Put(id, 1, 0));
+        }
+        first.close();
+        second.close();
+        FileTrees.delete(second.directory);
+        Files.move(copy, second.directory);
+
+        first.start();
+        second.start();
+
+        await().atMost(PATIENCE).until(() -> !fatal.isEmpty());
+        second.close();
+        assertTrue(fatal.getFirst().getMessage().contains("older copy"), fatal::toString);
+        fatal.clear();
+        IOException refused = assertThrows(IOException.class, second::start);
+        assertTrue(
+                refused.getMessage().contains("keelfs metadata remove m2"), refused.getMessage());
+    }
+
+    @Test
     void aMemberEndsWithoutItsVoteAndStartsWithTheLastWholeOne() throws IOException {
         commit(log, new Put(2, 1, 0));
         second.close();

@@ -17,11 +17,13 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.metadata.restore.RestoreStep;
 import org.keelfs.metadata.tables.StoredTables;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.register.NonVoting;
 import org.keelfs.schema.LoginRow;
+import org.keelfs.schema.MemberRow;
 import org.keelfs.schema.NodeRow;
 import org.keelfs.schema.QuotaAccount;
 import org.keelfs.schema.QuotaRow;
@@ -157,6 +159,23 @@ final class ChangeKeysTransactionTest {
                 () -> open(new PeerIdentity(Role.CLIENT, "host", "", 1, Set.of(), "")));
         assertFails(Errno.EPERM, () -> order(PeopleAction.ROLE_GRANT, "carol"));
         assertFails(Errno.ENOENT, () -> new Members(tables).require(carol, "diary"));
+    }
+
+    @Test
+    void aRestoreDoesNotUndoALowerRole() {
+        MemberRow writer = tables.users().member(volume().id(), "bob");
+        var lower = set(0, "alice", "bob");
+        lower.getSetBuilder().getMembersBuilder(1).setRole(RoleValue.ROLE_READER);
+        List<RevocationRow> older = tables.revocations();
+        change(alice, lower);
+        var lost = tables.revocations().stream().filter(row -> !older.contains(row)).toList();
+        tables.users().putMember(volume().id(), writer);
+
+        var _ = new RestoreStep.Revoke(lost).apply(tables);
+
+        var accounts = new Accounts(tables);
+        assertEquals(VolumeRole.READER, accounts.privilegesOf(bob, volume()).role());
+        assertEquals(VolumeRole.WRITER, accounts.privilegesOf(alice, volume()).role());
     }
 
     @Test

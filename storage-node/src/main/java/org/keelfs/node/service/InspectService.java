@@ -122,7 +122,10 @@ public record InspectService(
                         .setDigestHigh(state.digest().high())
                         .setDigestLow(state.digest().low())
                         .setDamaged(index.damaged(chunk, ALL));
-                sectors = fragmentSectors(index.stamps(chunk, ALL), state.sealed());
+                List<StampRun> stamps = index.stamps(chunk, ALL);
+                facts.setWrittenIn(
+                        stamps.stream().mapToLong(run -> run.timestamp().epoch()).max().orElse(0));
+                sectors = fragmentSectors(stamps, state.sealed());
             }
         }
         store.commit().awaitDurable(position);

@@ -96,6 +96,26 @@ public final class LeaseTable {
     }
 
     /**
+     * Treats a session whose permissions have shrunk as unprivileged. No writer continues in an
+     * earlier epoch, because the session may still have a capability for it.
+     */
+    public void onNarrowed(SessionId session) {
+        markUnprivileged(session);
+        lastEviction = lastEpoch.getAsLong();
+    }
+
+    /** Recalls all leases of an active session, except those on file locks. */
+    public void recallAll(SessionId id, long nowNs, LeaseEffects out) {
+        for (HeldLease lease :
+                List.copyOf(Objects.requireNonNull(sessions.get(id)).leases.values())) {
+            if (lease.object instanceof InodeId) {
+                queues.recall(lease, LeaseMode.NONE, nowNs, out);
+            }
+        }
+        queues.settle(nowNs, out);
+    }
+
+    /**
      * Restarts the sessions' timeouts. Called while no call has reached this server since its
      * start, because the sessions cannot be considered unresponsive for that time.
      */

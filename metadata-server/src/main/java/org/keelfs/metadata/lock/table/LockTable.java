@@ -403,8 +403,8 @@ public final class LockTable {
     }
 
     /**
-     * Prepares the reclaim of a trusted session. Two honest sessions never reclaim conflicting
-     * locks, so this releases the locks of the untrusted sessions that contradict it.
+     * Prepares a reclaim. Two honest sessions never reclaim conflicting locks, so this releases the
+     * locks of the less credible sessions that contradict it.
      *
      * @return these sessions, which the caller must evict
      */
@@ -630,8 +630,14 @@ public final class LockTable {
     }
 
     /** The session that has the delegation of this inode, or null. */
-    @Nullable SessionId delegatedTo(InodeId id) {
+    public @Nullable SessionId delegatedTo(InodeId id) {
         return leases.holderOfLocks(id);
+    }
+
+    /** The locks of one session on an inode. */
+    public List<RangeLock> held(InodeId id, SessionId session) {
+        InodeLocks locks = waits.find(id);
+        return locks == null ? new ArrayList<>() : locks.held(session);
     }
 
     List<RangeLock> held(InodeId id) {
