@@ -173,7 +173,7 @@ final class PackRunCommand implements Callable<Integer> {
     /**
      * Tries to lock the root directory until the session ends, so that two hosts do not pack the
      * same volume, which is harmless but duplicates work. Applications never see this lock, because
-     * the kernel handles locks on directories locally.
+     * the kernel handles fcntl(2) locks on directories locally.
      */
     private static boolean takeTurn(VolumeSession session, String volume) {
         long handle =
@@ -182,7 +182,7 @@ final class PackRunCommand implements Callable<Integer> {
                         .handle();
         var whole =
                 new FileLock(
-                        true, FileLock.Type.EXCLUSIVE, 0, Long.MAX_VALUE, session.call().pid());
+                        false, FileLock.Type.EXCLUSIVE, 0, Long.MAX_VALUE, session.call().pid());
         try {
             session.fileSystem()
                     .setLock(session.call(), InodeId.ROOT, handle, handle, whole, false);

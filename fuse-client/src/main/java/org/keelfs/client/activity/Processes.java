@@ -64,7 +64,7 @@ public final class Processes {
     }
 
     /** Returns the process ID of a thread, or the thread's own ID if it has exited. */
-    static int ofThread(int thread) {
+    public static int ofThread(int thread) {
         try {
             return Integer.parseInt(status(thread).getOrDefault("Tgid", ""));
         } catch (IOException | NumberFormatException _) {

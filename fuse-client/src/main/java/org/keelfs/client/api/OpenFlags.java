@@ -16,6 +16,7 @@ public final class OpenFlags {
     public static final int EXCLUSIVE = 0x80;
     public static final int TRUNCATE = 0x200;
     public static final int APPEND = 0x400;
+    public static final int NON_BLOCKING = 0x800;
     public static final int DATA_SYNC = 0x1000;
     public static final int DIRECT = 0x4000;
     public static final int NO_ATIME = 0x40000;

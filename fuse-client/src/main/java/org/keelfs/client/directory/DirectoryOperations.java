@@ -107,7 +107,13 @@ public final class DirectoryOperations {
         try (FileState state = access.lock(call, inode)) {
             // An open directory outlives its name, as a file does.
             state.onOpen(false, false);
-            var handle = new FileHandle(inode, call.job(), 0, false, state.errors.toldBefore());
+            var handle =
+                    new FileHandle(
+                            inode,
+                            call.job(),
+                            FileHandle.DIRECTORY,
+                            false,
+                            state.errors.toldBefore());
             return new Opened(handles.add(handle), false, false, false);
         }
     }

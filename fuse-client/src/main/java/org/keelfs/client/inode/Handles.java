@@ -28,11 +28,17 @@ import org.keelfs.model.InodeId;
 public final class Handles {
     /** An open file, and the write-back errors that were reported through it. */
     public static final class FileHandle {
+        /** In place of the flags of open(2): an application has opened a directory. */
+        public static final int DIRECTORY = 1 << 30;
+
+        /** In place of the flags of open(2): the mount has opened a directory to lock it. */
+        public static final int FOR_LOCK = 1 << 29;
+
         public final InodeId inode;
 
         /**
-         * The job that opened a writable handle. Stores into memory-mapped pages are attributed to
-         * this job.
+         * The job that opened a writable handle or a directory. Stores into memory-mapped pages are
+         * attributed to this job.
          */
         public final Job job;
 

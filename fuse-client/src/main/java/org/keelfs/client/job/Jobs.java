@@ -13,6 +13,8 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.IntFunction;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.api.Call;
@@ -87,6 +89,7 @@ public final class Jobs {
     private final Map<Job, BooleanSupplier> lostFiles = new ConcurrentHashMap<>();
 
     private volatile Consumer<Job> beforeStopEnds = _ -> {};
+    private volatile Consumer<Call> beforeChange = _ -> {};
 
     /**
      * Creates the job registry of a mount.
@@ -139,10 +142,25 @@ public final class Jobs {
      */
     public Call admit(Call call) {
         Call identified = identify(call);
+        beforeChange.accept(identified);
         reportLostData(identified);
         identified.job().requireRunning();
         identified.job().onChange(System.nanoTime());
         return identified;
+    }
+
+    /** Sets a further check for {@link #admit}, which gets the call with its job, and may throw. */
+    public void beforeChange(Consumer<Call> check) {
+        beforeChange = check;
+    }
+
+    /** The IDs of all processes, beginning with those of a job. */
+    public Stream<Integer> processesFrom(Job job) {
+        return processes.all().stream()
+                .collect(Collectors.partitioningBy(each -> processes.sessionOf(each) != job.id()))
+                .values()
+                .stream()
+                .flatMap(List::stream);
     }
 
     private void reportLostData(Call call) {

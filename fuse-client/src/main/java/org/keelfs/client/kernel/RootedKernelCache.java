@@ -1,10 +1,12 @@
 package org.keelfs.client.kernel;
 
 import java.util.Collection;
+import java.util.List;
 import java.util.function.BooleanSupplier;
 import java.util.function.UnaryOperator;
 import org.keelfs.base.LockOrder;
 import org.keelfs.base.WaitRank;
+import org.keelfs.client.api.DirectoryDescriptor;
 import org.keelfs.client.lease.KernelCache;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
@@ -87,6 +89,12 @@ public record RootedKernelCache(KernelCache kernel, UnaryOperator<InodeId> nodei
     public boolean refreshAttributes(InodeId inode) {
         LockOrder.beforeWait(WaitRank.OTHER_MOUNT);
         return kernel.refreshAttributes(out(inode));
+    }
+
+    @Override
+    public List<? extends DirectoryDescriptor> findDescriptors(
+            int thread, InodeId directory, Runnable beforeWait) {
+        return kernel.findDescriptors(thread, out(directory), beforeWait);
     }
 
     @Override

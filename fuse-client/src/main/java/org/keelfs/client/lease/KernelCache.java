@@ -1,7 +1,9 @@
 package org.keelfs.client.lease;
 
 import java.util.Collection;
+import java.util.List;
 import java.util.function.BooleanSupplier;
+import org.keelfs.client.api.DirectoryDescriptor;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 
@@ -129,6 +131,16 @@ public interface KernelCache {
      */
     default boolean killIfMapping(int thread, InodeId inode) {
         return false;
+    }
+
+    /**
+     * Finds the descriptors of a directory in the process of a thread.
+     *
+     * @param beforeWait called before a long search, and may throw
+     */
+    default List<? extends DirectoryDescriptor> findDescriptors(
+            int thread, InodeId directory, Runnable beforeWait) {
+        return List.of();
     }
 
     /** For adapters without a kernel cache. */

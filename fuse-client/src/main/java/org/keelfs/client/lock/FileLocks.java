@@ -445,6 +445,19 @@ public final class FileLocks {
         }
     }
 
+    /** The flock(2) lock that is held through this handle, or null. Never waits. */
+    public @Nullable RangeLock flockOf(InodeId inode, long handle) {
+        if (!(inodes.find(inode) instanceof LockedInode s)) {
+            return null;
+        }
+        LockOwner owner = RequestedLock.owner(calls.sessionId(), LockKind.FLOCK, handle);
+        synchronized (s) {
+            return s.own.held(new RangeLock(owner, false, 0, RangeLock.END_MAX, 0)).stream()
+                    .findAny()
+                    .orElse(null);
+        }
+    }
+
     /** Waits until the server knows which locks were released. */
     public void finishClose(InodeId inode) {
         LockedInode s = inodes.locked(inode);

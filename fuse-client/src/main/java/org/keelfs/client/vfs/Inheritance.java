@@ -63,6 +63,7 @@ public final class Inheritance {
     private final DirectOperations direct;
     private final NamespaceClient server;
     private final LostFiles lostFiles;
+    private final DirectoryLocks directoryLocks;
 
     private final Map<InodeId, Fact.PendingFile> pending = new HashMap<>();
 
@@ -80,7 +81,9 @@ public final class Inheritance {
             KernelNames kernelNames,
             DirectOperations direct,
             NamespaceClient server,
-            LostFiles lostFiles) {
+            LostFiles lostFiles,
+            DirectoryLocks directoryLocks) {
+        this.directoryLocks = directoryLocks;
         this.lostFiles = lostFiles;
         this.parts = resumption.parts();
         this.resumption = resumption;
@@ -121,6 +124,7 @@ public final class Inheritance {
                         handle ->
                                 handles.file(handle) instanceof FileHandle file ? file.inode : null,
                         jobOf);
+        directoryLocks.inherit(facts);
         parts.writers().inherit(facts, jobOf);
         facts.of(Fact.LastKnown.class).forEach(known -> lostFiles.expect(known.file()));
         deleting = facts.of(Fact.Deleting.class).map(Fact.Deleting::inode).toList();

@@ -61,15 +61,57 @@ final class LockOperations {
         locks.check(handle);
     }
 
+    boolean isLost(long handle) {
+        return locks.isLost(handle);
+    }
+
+    /** Releases the locks of a handle, and treats them as lost until the handle is closed. */
+    void refuse(InodeId inode, long handle) {
+        locks.release(inode, handle);
+        locks.events().markLost(handle);
+    }
+
+    /** The flock(2) lock that is held through a handle. */
+    FileLock.Type flockOf(InodeId inode, long handle) {
+        return locks.flockOf(inode, handle) instanceof RangeLock held
+                ? typeOf(held)
+                : FileLock.Type.UNLOCK;
+    }
+
+    private static FileLock.Type typeOf(RangeLock lock) {
+        return lock.exclusive() ? FileLock.Type.EXCLUSIVE : FileLock.Type.SHARED;
+    }
+
+    /** Asks for a flock(2) lock once, and returns whether it was granted. */
+    boolean tryFlock(Call call, InodeId inode, long handle, FileLock.Type type) {
+        var whole = new FileLock(true, type, 0, RangeLock.END_MAX, call.pid());
+        RequestedLock want = want(call, inode, handle, handle, whole, false);
+        try {
+            if (!locks.tryLock(want)) {
+                beforeAsking(call, inode);
+                locks.lock(want);
+            }
+            return true;
+        } catch (FsException e) {
+            if (e.errno() != Errno.EAGAIN) {
+                throw e;
+            }
+            return false;
+        }
+    }
+
     FileLock get(Call call, InodeId inode, long handle, long owner, FileLock lock) {
         beforeAsking(call, inode);
         RangeLock conflict = locks.conflict(want(call, inode, handle, owner, lock, false));
         if (conflict == null) {
             return new FileLock(lock.flock(), FileLock.Type.UNLOCK, lock.start(), lock.end(), 0);
         }
-        FileLock.Type type = conflict.exclusive() ? FileLock.Type.EXCLUSIVE : FileLock.Type.SHARED;
         return new FileLock(
-                lock.flock(), type, conflict.start(), conflict.end(), locks.pid(conflict));
+                lock.flock(),
+                typeOf(conflict),
+                conflict.start(),
+                conflict.end(),
+                locks.pid(conflict));
     }
 
     void set(Call call, InodeId inode, long handle, long owner, FileLock lock, boolean waits) {

@@ -56,6 +56,9 @@ final class Recalls implements RecallTarget {
     final LostFiles lostFiles;
     final Conflicts conflicts = new Conflicts();
 
+    /** The {@link System#nanoTime} at which a lease was last given up entirely. */
+    volatile long lastReturnNs = System.nanoTime();
+
     Recalls(
             VfsParts parts,
             KernelNames kernelNames,
@@ -146,6 +149,7 @@ final class Recalls implements RecallTarget {
             direct.beforeReturn(inode);
         }
         if (keep == LeaseMode.NONE) {
+            lastReturnNs = System.nanoTime();
             // This must precede the return, because another mount may change directory entries
             // right after it.
             kernelNames.takeBack(inode);

@@ -106,6 +106,7 @@ public final class Vfs implements FileSystem {
     private final HandlePrefetcher handlePrefetcher;
     private final XattrOperations xattrs;
     private final LockOperations locks;
+    private final DirectoryLocks directoryLocks;
     private final WriteBacks writeBacks;
     private final AccessTimes accessTimes;
     private final Recalls recalls;
@@ -200,12 +201,28 @@ public final class Vfs implements FileSystem {
         this.leaseReturns = new LeaseReturns(session, leases, kernel, recalls);
         this.sender =
                 new CommandSender(session, writer, leases, leaseReturns, cache, states::onLost);
+        this.directoryLocks = newDirectoryLocks(parts);
         this.resumption = newResumption(parts, fileLocks.events(), session::execute);
     }
 
     private OpenOperations openOperations(VfsParts parts) {
         return new OpenOperations(
                 parts, handles, unlinkGrace, attributes, accessTimes, ahead, lookups, kernel);
+    }
+
+    private DirectoryLocks newDirectoryLocks(VfsParts parts) {
+        var made =
+                new DirectoryLocks(
+                        parts,
+                        handles,
+                        jobs,
+                        locks,
+                        openPins,
+                        closes,
+                        kernel,
+                        () -> recalls.lastReturnNs);
+        jobs.beforeChange(call -> made.require(call, true));
+        return made;
     }
 
     private VfsParts parts(Pins pins, Executor waiters) {
@@ -293,6 +310,7 @@ public final class Vfs implements FileSystem {
         writers.sweep();
         resumption.parts().closed().tick();
         reader.shared().sweep();
+        directoryLocks.tick();
         files.direct.tick(leaseReturns);
         try {
             unlinkGrace.closeDue(resumption.locks()::isReliedOn);
@@ -328,7 +346,8 @@ public final class Vfs implements FileSystem {
                 kernelNames,
                 files.direct,
                 meta,
-                lostFiles());
+                lostFiles(),
+                directoryLocks);
     }
 
     /** The last known attributes of a file, with the size that applications see, or null. */
@@ -657,6 +676,7 @@ public final class Vfs implements FileSystem {
         if ((flags & OpenFlags.TRUNCATE) != 0) {
             return jobs.admit(call);
         }
+        directoryLocks.require(call, false);
         return OpenFlags.writes(flags) ? jobs.identify(call) : call;
     }
 
@@ -824,9 +844,13 @@ public final class Vfs implements FileSystem {
     @Override
     public Opened openDirectory(Call call, InodeId inode, int flags) {
 
-        return handles.ofResentRequest() instanceof Opened earlier
-                ? earlier
-                : directories.open(call, in(inode));
+        if (handles.ofResentRequest() instanceof Opened earlier) {
+            return earlier;
+        }
+        directoryLocks.require(call, false);
+        Opened opened = directories.open(jobs.identify(call), in(inode));
+        directoryLocks.onOpened(opened.handle(), call.pid(), flags);
+        return opened;
     }
 
     @Override
@@ -837,18 +861,21 @@ public final class Vfs implements FileSystem {
             long position,
             boolean plus,
             DirectorySink sink) {
+        directoryLocks.onUsed(handle, true);
         directories.read(call, in(inode), handle, position, plus, sink);
         accessTimes.onRead(call, in(inode), handle);
     }
 
     @Override
     public void releaseDirectory(Call call, InodeId inode, long handle) {
+        directoryLocks.onReleased(handle);
         closes.release(call, in(inode), handle);
         handles.endStream(handle);
     }
 
     @Override
     public void fsyncDirectory(Call call, InodeId inode, long handle, boolean dataOnly) {
+        directoryLocks.onUsed(handle, false);
         files.fsync(jobs.identify(call), in(inode), handle, dataOnly);
     }
 }

@@ -221,6 +221,13 @@ final class Notifier implements KernelCache {
     }
 
     @Override
+    public List<ProcessDescriptor> findDescriptors(int thread, InodeId inode, Runnable beforeWait) {
+        return mounted instanceof MountPoint.Mounted own
+                ? ProcessDescriptor.find(thread, own.device(), inode, beforeWait)
+                : List.of();
+    }
+
+    @Override
     public boolean repeatsAfterStale(int thread) {
         return requests.retries.repeats(thread);
     }

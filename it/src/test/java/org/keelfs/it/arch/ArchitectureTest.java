@@ -383,7 +383,7 @@ final class ArchitectureTest {
 
         @Test
         void leasesFlushAndEmptyButAreNotAskedFromBelow() {
-            clientPackageUses("lease", "cache", "data", "meta", "restart");
+            clientPackageUses("lease", "api", "cache", "data", "meta", "restart");
         }
 
         @Test

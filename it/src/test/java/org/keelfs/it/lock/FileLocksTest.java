@@ -3,6 +3,7 @@ package org.keelfs.it.lock;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -130,6 +131,49 @@ final class FileLocksTest {
         a.waits("flock 0 ex");
         b.does("close 0");
         got(a);
+    }
+
+    /** Opens the test's directory as 2, and locks it. The kernel never refuses that. */
+    private void lockDirectory(Locker locker, int mount, String type) throws IOException {
+        locker.does("open 2 " + Files.createDirectories(file(mount, "d")) + " ro");
+        locker.does("flock 2 " + type + " nb");
+    }
+
+    @Test
+    void aLockedDirectoryExcludesOtherHostsAlsoAfterACrash() throws IOException {
+        lockDirectory(a, 1, "ex");
+        a.does("open 3 " + file(1, "d").resolve("LOCK"));
+        cluster.crashMount(1);
+        a.does("write 3 first");
+        lockDirectory(b, 2, "ex");
+        assertEquals("EIO", b.ask("open 3 " + file(2, "d").resolve("LOCK")));
+        assertEquals("EIO", b.ask("write 0 second"));
+        b.does("close 2");
+        b.does("write 0 unrelated");
+        a.does("flock 2 sh");
+        lockDirectory(b, 2, "sh");
+        b.does("open 3 " + file(2, "d").resolve("LOCK") + " ro");
+        a.does("flock 2 un");
+        b.does("flock 2 ex");
+        b.does("write 0 second");
+        a.does("flock 2 sh");
+        assertEquals("EIO", a.ask("open 4 " + file(1, "d").resolve("LOCK") + " ro"));
+    }
+
+    /** flock(1) exits and leaves the lock to the shell, which passes it on to a daemon. */
+    @Test
+    void theLockOfADirectoryFollowsItsDescriptor() {
+        String script =
+                """
+                mkdir %1$s; mkfifo %3$s
+                setsid -w bash -ec 'exec 9<%1$s; flock 9; touch %1$s/first; setsid cat %3$s &>/dev/null &'
+                if setsid -w flock %2$s touch %2$s/second; then echo both; fi
+                : >%3$s; setsid -w flock %2$s touch %2$s/third
+                for i in 1 2 3 4 5; do for d in %1$s %2$s; do flock $d sh -c "echo >>$d/turns"; done; done
+                ls %1$s; wc -l <%1$s/turns
+                """
+                        .formatted(file(1, "d"), file(2, "d"), directory.resolve("pipe"));
+        assertEquals("first\nthird\nturns\n10\n", cluster.shell(script, SHELL).orThrow());
     }
 
     @Test

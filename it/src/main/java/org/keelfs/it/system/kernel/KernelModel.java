@@ -55,6 +55,8 @@ public final class KernelModel implements KernelCache {
     /** The processes to which the daemon has sent SIGKILL. */
     final Set<Integer> killed = new HashSet<>();
 
+    final List<OpenDirectory> openDirectories = new ArrayList<>();
+
     /** s_vfs_rename_mutex, for renames between directories. */
     final IntervalLock renames = new IntervalLock();
 
@@ -213,6 +215,11 @@ public final class KernelModel implements KernelCache {
             killed.add(thread);
         }
         return maps;
+    }
+
+    @Override
+    public List<OpenDirectory> findDescriptors(int thread, InodeId directory, Runnable beforeWait) {
+        return openDirectories.stream().filter(open -> open.isOf(thread, directory)).toList();
     }
 
     @Override

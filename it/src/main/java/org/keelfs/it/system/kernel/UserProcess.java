@@ -322,6 +322,18 @@ public final class UserProcess {
                 (files, call) -> files.fsyncDirectory(call, directory, 0, false));
     }
 
+    /** Opens a directory without reading it. */
+    public OpenDirectory openDirectory(InodeId directory) {
+        long handle =
+                ask(
+                        directory,
+                        "opendir",
+                        (files, call) -> files.openDirectory(call, directory, 0).handle());
+        var open = new OpenDirectory(this, kernel, directory, handle);
+        kernel.openDirectories.add(open);
+        return open;
+    }
+
     /**
      * Reads a whole directory.
      *
@@ -332,7 +344,9 @@ public final class UserProcess {
                 ask(
                         directory,
                         "opendir",
-                        (files, call) -> files.openDirectory(call, directory, 0).handle());
+                        (files, call) ->
+                                files.openDirectory(call, directory, OpenFlags.NON_BLOCKING)
+                                        .handle());
         var entries = new ArrayList<Listed>();
         long[] position = {0};
         DirectorySink sink =

@@ -1,0 +1,372 @@
+package org.keelfs.client.vfs;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.base.Poll;
+import org.keelfs.base.WaitRank;
+import org.keelfs.client.api.Call;
+import org.keelfs.client.api.FileLock.Type;
+import org.keelfs.client.api.Job;
+import org.keelfs.client.api.OpenFlags;
+import org.keelfs.client.inode.FileState;
+import org.keelfs.client.inode.Handles;
+import org.keelfs.client.inode.Handles.FileHandle;
+import org.keelfs.client.inode.OpenFilePins;
+import org.keelfs.client.job.Jobs;
+import org.keelfs.client.lease.KernelCache;
+import org.keelfs.client.restart.Fact;
+import org.keelfs.client.restart.MountRecord.Facts;
+import org.keelfs.client.vfs.DirectoryWatch.Attention;
+import org.keelfs.model.Caller;
+import org.keelfs.model.InodeId;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Makes flock(2) on a directory exclude other hosts (docs/design/leases.md). The kernel grants that
+ * lock itself, so the mount looks for it before the job's next open or change, and takes the
+ * cluster's lock in the job's name. If another host has it, the job's opens and changes fail until
+ * it gives up its own. Thread-safe; the monitor guards the table.
+ */
+final class DirectoryLocks {
+    private static final Logger LOG = LoggerFactory.getLogger(DirectoryLocks.class);
+
+    /** Covers the second that the other host may need to notice an unlock, and its write-back. */
+    private static final long WAIT_NS = 3_000_000_000L;
+
+    private static final Duration PAUSE = Duration.ofMillis(20);
+
+    /** Beyond so many unlocked directories, the oldest are left to {@link #tick}. */
+    private static final int ATTENDED_MAX = 32;
+
+    /** A listing is usually over within this time, and then needs no look. */
+    private static final long YOUNG_NS = 500_000_000;
+
+    /** The time that one tick may spend on directories without a lock. */
+    private static final long TICK_NS = 10_000_000;
+
+    private record Key(Job job, InodeId directory) {}
+
+    private final VfsParts parts;
+    private final Handles handles;
+    private final Jobs jobs;
+    private final LockOperations locks;
+    private final OpenFilePins pins;
+    private final CloseOperations closes;
+    private final KernelCache kernel;
+    private final LongSupplier lastReturnNs;
+
+    private final Map<Key, DirectoryWatch> watches = new LinkedHashMap<>();
+
+    /** The watches that calls consult. */
+    private final CopyOnWriteArrayList<DirectoryWatch> attended = new CopyOnWriteArrayList<>();
+
+    private final AtomicInteger ticked = new AtomicInteger();
+
+    /**
+     * @param lastReturnNs when this mount last gave up a lease, so that another could change a file
+     */
+    DirectoryLocks(
+            VfsParts parts,
+            Handles handles,
+            Jobs jobs,
+            LockOperations locks,
+            OpenFilePins pins,
+            CloseOperations closes,
+            KernelCache kernel,
+            LongSupplier lastReturnNs) {
+        this.parts = parts;
+        this.handles = handles;
+        this.jobs = jobs;
+        this.locks = locks;
+        this.pins = pins;
+        this.closes = closes;
+        this.kernel = kernel;
+        this.lastReturnNs = lastReturnNs;
+    }
+
+    // ---- the job's handles ----
+
+    /** Begins to watch a directory handle. The C library opens with O_NONBLOCK in order to list. */
+    synchronized void onOpened(long handle, int thread, int flags) {
+        if (handles.file(handle) instanceof FileHandle open
+                && open.job.canBeStopped()
+                && !open.inode.isInSnapshot()) {
+            DirectoryWatch watch = watchOf(open);
+            watch.inKernel.onOpened(handle, thread);
+            boolean lists = (flags & OpenFlags.NON_BLOCKING) != 0;
+            boolean wasEager = watch.attention == Attention.CHANGES_AND_OPENS;
+            attend(watch, lists && !wasEager ? Attention.CHANGES : Attention.CHANGES_AND_OPENS);
+        }
+    }
+
+    private DirectoryWatch watchOf(FileHandle open) {
+        return watches.computeIfAbsent(
+                new Key(open.job, open.inode),
+                key -> new DirectoryWatch(key.job, key.directory, kernel));
+    }
+
+    private @Nullable DirectoryWatch find(long handle) {
+        return handles.file(handle) instanceof FileHandle open
+                ? watches.get(new Key(open.job, open.inode))
+                : null;
+    }
+
+    /** A listing or an fsync(2) explains why a directory is open, so that calls need not look. */
+    synchronized void onUsed(long handle, boolean isListed) {
+        if (find(handle) instanceof DirectoryWatch watch
+                && watch.inKernel.handleCount() == 1
+                && watch.attention != Attention.NEXT_CHANGE) {
+            boolean mayBeLocked = isListed && watch.attention == Attention.CHANGES_AND_OPENS;
+            attend(watch, mayBeLocked ? Attention.NEXT_CHANGE : Attention.NONE);
+        }
+    }
+
+    private synchronized void attend(DirectoryWatch watch, Attention attention) {
+        watch.attention = watch.isLocker ? Attention.CHANGES_AND_OPENS : attention;
+        if (watch.attention == Attention.NONE || !isWatched(watch)) {
+            attended.remove(watch);
+        } else if (attended.addIfAbsent(watch) && attended.size() > ATTENDED_MAX) {
+            attended.stream()
+                    .filter(each -> each.handle == Handles.NONE && !each.equals(watch))
+                    .findFirst()
+                    .ifPresent(attended::remove);
+        }
+    }
+
+    private boolean isWatched(DirectoryWatch watch) {
+        return watch.equals(watches.get(new Key(watch.job, watch.directory)));
+    }
+
+    /** Called before the handle is removed. Never waits. */
+    synchronized void onReleased(long handle) {
+        if (find(handle) instanceof DirectoryWatch watch) {
+            watch.inKernel.onReleased(handle);
+            if (watch.isLocker) {
+                var _ = settleLater(watch);
+            } else {
+                forgetIfClosed(watch);
+            }
+        }
+    }
+
+    private synchronized void forgetIfClosed(DirectoryWatch watch) {
+        if (watch.inKernel.handleCount() == 0 && watch.handle == Handles.NONE) {
+            watches.remove(new Key(watch.job, watch.directory), watch);
+            attended.remove(watch);
+        }
+    }
+
+    /** Takes over the watches of the previous process, after its handles and locks. */
+    synchronized void inherit(Facts facts) {
+        for (Fact.OpenHandle fact : facts.of(Fact.OpenHandle.class).toList()) {
+            if ((fact.flags() & FileHandle.DIRECTORY) != 0) {
+                onOpened(fact.handle(), 0, 0);
+            } else if ((fact.flags() & FileHandle.FOR_LOCK) != 0
+                    && handles.file(fact.handle()) instanceof FileHandle own) {
+                DirectoryWatch watch = watchOf(own);
+                watch.handle = fact.handle();
+                watch.held = locks.flockOf(own.inode, fact.handle());
+                onLocked(watch);
+            }
+        }
+    }
+
+    private void onLocked(DirectoryWatch watch) {
+        watch.isLocker = true;
+        attend(watch, Attention.CHANGES_AND_OPENS);
+    }
+
+    // ---- looking for locks ----
+
+    /**
+     * Makes sure that the cluster has granted the directory locks that the caller relies on.
+     *
+     * @throws FsException EIO if another host has one of them
+     */
+    void require(Call asked, boolean isChange) {
+        if (attended.isEmpty()) {
+            return;
+        }
+        Call call = isChange ? asked : jobs.identify(asked);
+        for (DirectoryWatch watch : attended) {
+            if ((isChange || watch.attention == Attention.CHANGES_AND_OPENS)
+                    && watch.held != Type.EXCLUSIVE
+                    && call.job().isWithin(watch.job)
+                    && watch.inKernel.isDue()) {
+                require(call, watch);
+            }
+        }
+    }
+
+    private void require(Call call, DirectoryWatch watch) {
+        Type seen = watch.inKernel.look(call);
+        if (watch.lacks(seen) || locks.isLost(watch.handle)) {
+            call.beforeWait(WaitRank.OTHER_MOUNT);
+            onLocked(watch);
+            CompletableFuture<Boolean> mayGoOn = settleLater(watch);
+            parts.leases().deadlines().awaitEnd(mayGoOn, "the lock of a directory");
+            FsException.require(mayGoOn.join(), Errno.EIO, "another host has locked a directory");
+        } else if (watch.attention == Attention.NEXT_CHANGE) {
+            attend(watch, Attention.NONE);
+        }
+    }
+
+    /** Notices the locks and unlocks that no call has followed. Called about every second. */
+    void tick() {
+        List<DirectoryWatch> all = all();
+        for (DirectoryWatch watch : all) {
+            if (watch.isLocker && !watch.settling.isLocked()) {
+                var _ = settleLater(watch);
+            }
+        }
+        long beganNs = System.nanoTime();
+        all.removeIf(watch -> watch.isLocker || beganNs - watch.beganNs < YOUNG_NS);
+        Collections.rotate(all, -ticked.get());
+        for (int i = 0; i < all.size() && System.nanoTime() - beganNs < TICK_NS; i++) {
+            DirectoryWatch watch = all.get(i);
+            ticked.incrementAndGet();
+            if (watch.lacks(search(watch))) {
+                onLocked(watch);
+                var _ = settleLater(watch);
+            }
+        }
+    }
+
+    private synchronized List<DirectoryWatch> all() {
+        return new ArrayList<>(watches.values());
+    }
+
+    private @Nullable Type search(DirectoryWatch watch) {
+        return watch.inKernel.search(() -> jobs.processesFrom(watch.job));
+    }
+
+    // ---- the cluster's lock ----
+
+    /** Runs on another thread, so that the steps do not count as those of the current request. */
+    private CompletableFuture<Boolean> settleLater(DirectoryWatch watch) {
+        return CompletableFuture.supplyAsync(() -> settle(watch), parts.waiters());
+    }
+
+    /** Makes the cluster's lock match the kernel's. Returns false if another host prevents that. */
+    private boolean settle(DirectoryWatch watch) {
+        watch.settling.lock();
+        try {
+            Type held = watch.held;
+            Type seen = search(watch);
+            if (seen != null && seen != held) {
+                // The job may lock again at any time, and its calls must then wait for the result.
+                watch.held = Type.UNLOCK;
+                seen = search(watch);
+                watch.held = seen == null || seen == held ? held : Type.UNLOCK;
+            }
+            boolean isRefused = locks.isLost(watch.handle);
+            if (seen == Type.UNLOCK || (seen == null && isRefused && held == Type.UNLOCK)) {
+                release(watch);
+                return true;
+            }
+            return !isRefused && (seen == null || seen == held || acquire(watch, seen));
+        } finally {
+            watch.settling.unlock();
+            forgetIfClosed(watch);
+        }
+    }
+
+    private boolean acquire(DirectoryWatch watch, Type type) {
+        Call call = callOf(watch);
+        if (watch.handle == Handles.NONE) {
+            try (FileState state = parts.access().lock(watch.directory)) {
+                state.onOpen(false, false);
+                var own = new FileHandle(watch.directory, watch.job, FileHandle.FOR_LOCK, false, 0);
+                watch.handle = handles.add(own);
+            }
+        }
+        pins.pinForLock(call, watch.directory);
+        if (isHeldBeside(watch, type)) {
+            return true;
+        }
+        long beganNs = System.nanoTime();
+        boolean hasWaited = false;
+        while (!locks.tryFlock(call, watch.directory, watch.handle, type)) {
+            if (mayHaveReadStale(watch) || System.nanoTime() - beganNs > WAIT_NS) {
+                return refuse(watch);
+            }
+            hasWaited = true;
+            Poll.pause(PAUSE);
+        }
+        if (hasWaited && mayHaveReadStale(watch)) {
+            return refuse(watch);
+        }
+        watch.held = type;
+        return true;
+    }
+
+    /**
+     * Releases the conflicting locks that other jobs of this host have given up unnoticed. Returns
+     * whether one is still there. The kernel grants no conflicting locks, so both jobs then share a
+     * descriptor.
+     */
+    private boolean isHeldBeside(DirectoryWatch watch, Type type) {
+        for (DirectoryWatch other : attended) {
+            if (!other.equals(watch)
+                    && other.directory.equals(watch.directory)
+                    && other.held != Type.UNLOCK
+                    && (type == Type.EXCLUSIVE || other.held == Type.EXCLUSIVE)) {
+                // Only a job that holds a lock is waited for, and it waits for no other job.
+                other.settling.lock();
+                try {
+                    if (search(other) == type && other.held == type) {
+                        return true;
+                    }
+                    release(other);
+                } finally {
+                    other.settling.unlock();
+                }
+            }
+        }
+        return false;
+    }
+
+    /**
+     * Whether the other host may have changed something that the job has read from the cache, in
+     * the belief that it had the lock.
+     */
+    private boolean mayHaveReadStale(DirectoryWatch watch) {
+        return lastReturnNs.getAsLong() - watch.inKernel.unlockedNs() > 0;
+    }
+
+    private boolean refuse(DirectoryWatch watch) {
+        LOG.warn(
+                "{}: job {} has locked this directory, but so has another host. The job gets EIO until it unlocks",
+                watch.directory,
+                watch.job.id());
+        locks.refuse(watch.directory, watch.handle);
+        return false;
+    }
+
+    private void release(DirectoryWatch watch) {
+        long handle = watch.handle;
+        watch.held = Type.UNLOCK;
+        if (handle != Handles.NONE) {
+            locks.release(watch.directory, handle);
+            jobs.onClosed(handle);
+            closes.release(callOf(watch), watch.directory, handle);
+            watch.handle = Handles.NONE;
+        }
+    }
+
+    private static Call callOf(DirectoryWatch watch) {
+        return new Call(new Caller(0, 0, new int[0]), 0, 0, true, watch.job);
+    }
+}

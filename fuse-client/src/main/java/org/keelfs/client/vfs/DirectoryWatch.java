@@ -1,0 +1,52 @@
+package org.keelfs.client.vfs;
+
+import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.client.api.FileLock.Type;
+import org.keelfs.client.api.Job;
+import org.keelfs.client.inode.Handles;
+import org.keelfs.client.kernel.KernelFlock;
+import org.keelfs.client.lease.KernelCache;
+import org.keelfs.model.InodeId;
+
+/**
+ * A directory that a job has open, and the cluster's lock that {@link DirectoryLocks} holds for it.
+ * The fields for that lock are changed only under {@link #settling}.
+ */
+final class DirectoryWatch {
+    /** The calls of the job before which the mount looks for a lock. */
+    enum Attention {
+        NONE,
+        NEXT_CHANGE,
+        CHANGES,
+        CHANGES_AND_OPENS
+    }
+
+    final Job job;
+    final InodeId directory;
+    final KernelFlock inKernel;
+    final long beganNs = System.nanoTime();
+    final ReentrantLock settling = new ReentrantLock();
+
+    volatile Attention attention = Attention.NONE;
+
+    /** Whether the job has ever been seen to lock the directory. */
+    volatile boolean isLocker;
+
+    /** The mount's own handle for the lock, because it cannot tell which of the job's has it. */
+    volatile long handle = Handles.NONE;
+
+    volatile Type held = Type.UNLOCK;
+
+    DirectoryWatch(Job job, InodeId directory, KernelCache kernel) {
+        this.job = job;
+        this.directory = directory;
+        this.inKernel = new KernelFlock(kernel, directory);
+    }
+
+    /** Whether the job relies on more than the cluster has granted. */
+    boolean lacks(@Nullable Type seen) {
+        Type now = held;
+        return seen == Type.EXCLUSIVE ? now != seen : seen == Type.SHARED && now == Type.UNLOCK;
+    }
+}

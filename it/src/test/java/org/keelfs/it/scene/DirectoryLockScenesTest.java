@@ -1,0 +1,144 @@
+package org.keelfs.it.scene;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.keelfs.it.system.host.VirtualTime.MS;
+import static org.keelfs.it.system.host.VirtualTime.S;
+
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.keelfs.base.Errno;
+import org.keelfs.client.api.FileLock.Type;
+import org.keelfs.it.cluster.Tags;
+import org.keelfs.it.system.Simulation;
+import org.keelfs.it.system.cluster.FaultKind;
+import org.keelfs.it.system.host.VirtualTime;
+import org.keelfs.it.system.kernel.Descriptor;
+import org.keelfs.it.system.kernel.FailedCall;
+import org.keelfs.it.system.kernel.OpenDirectory;
+
+/** flock(2) on a directory, which each host's kernel grants without asking its mount. */
+@Tag(Tags.EXTENDED)
+final class DirectoryLockScenesTest {
+    private MountShell first;
+    private MountShell second;
+
+    private void prepare(Simulation run) {
+        first = MountShell.on(run, 1);
+        second = MountShell.on(run, 2);
+        first.mkdir("db");
+        first.append("db/log", "0");
+    }
+
+    private static OpenDirectory lock(MountShell shell, Type type) {
+        OpenDirectory directory = shell.process().openDirectory(shell.inode("db"));
+        directory.lock(type);
+        return directory;
+    }
+
+    private static void assertRefused(Runnable call) {
+        assertEquals(Errno.EIO, assertThrows(FailedCall.class, call::run).errno());
+    }
+
+    @Scene("programs=0")
+    void theLockAndItsRefusalOutlastRestartsAndCrashes(Simulation run) {
+        prepare(run);
+        OpenDirectory held = lock(first, Type.EXCLUSIVE);
+        first.append("db/log", "1");
+        assertEquals("", run.faults().restart(run.cluster().mounts().getFirst()));
+        run.faults().crash(run.cluster().mounts().getFirst());
+        run.faults().begin(FaultKind.KILL, run.cluster().leader()).close();
+        VirtualTime.sleep(20 * S);
+        try (var _ = lock(second, Type.EXCLUSIVE)) {
+            assertRefused(() -> second.mkdir("db/second"));
+            first.append("db/log", "2");
+            held.close();
+            run.faults().crash(run.cluster().mounts().get(1));
+            VirtualTime.sleep(5 * S);
+            assertRefused(() -> second.mkdir("db/second"));
+            MountShell.on(run, 2).mkdir("other job");
+        }
+        try (var _ = lock(second, Type.EXCLUSIVE)) {
+            assertEquals("012", second.text("db/log"));
+        }
+    }
+
+    @Scene("programs=0")
+    void aLockWithoutAnyCallIsNoticedAndSoIsItsEnd(Simulation run) {
+        prepare(run);
+        try (OpenDirectory idle = lock(first, Type.SHARED);
+                OpenDirectory other = lock(second, Type.SHARED)) {
+            VirtualTime.sleep(3 * S);
+            assertEquals("0", second.text("db/log"));
+            other.lock(Type.EXCLUSIVE);
+            assertRefused(() -> second.mkdir("db/early"));
+            other.lock(Type.UNLOCK);
+            second.mkdir("unlocked");
+            idle.lock(Type.UNLOCK);
+            other.lock(Type.EXCLUSIVE);
+            second.mkdir("db/late");
+        }
+    }
+
+    @Scene("programs=0")
+    void theJobsOfOneHostTakeTurnsAtOnce(Simulation run) {
+        prepare(run);
+        MountShell neighbour = MountShell.on(run, 1);
+        try (OpenDirectory one = lock(first, Type.UNLOCK);
+                OpenDirectory two = lock(neighbour, Type.UNLOCK)) {
+            for (int i = 0; i < 4; i++) {
+                OpenDirectory directory = List.of(one, two).get(i % 2);
+                directory.lock(Type.EXCLUSIVE);
+                List.of(first, neighbour).get(i % 2).append("db/log", "x");
+                try (var _ = lock(second, Type.SHARED)) {
+                    assertRefused(() -> second.text("db/log"));
+                }
+                directory.lock(Type.UNLOCK);
+            }
+        }
+    }
+
+    /** The second job has read the counter before its mount could know of its lock. */
+    @Scene("programs=0")
+    void aJobDoesNotGoOnWithWhatItReadBesideAnotherHolder(Simulation run) {
+        prepare(run);
+        try (Descriptor counter = second.open("db/log")) {
+            OpenDirectory held = lock(first, Type.EXCLUSIVE);
+            first.mkdir("begun");
+            try (var _ = lock(second, Type.EXCLUSIVE)) {
+                byte[] next = {(byte) (counter.read(0, 1)[0] + 1)};
+                try (var _ =
+                        new BackgroundLoop(
+                                100 * MS,
+                                () -> {
+                                    if (held.flock() != null) {
+                                        VirtualTime.sleep(100 * MS);
+                                        first.write("db/log", 0, new byte[] {'1'});
+                                        held.close();
+                                    }
+                                })) {
+                    assertRefused(() -> counter.write(0, next, true));
+                }
+            }
+        }
+    }
+
+    @Scene("programs=0")
+    void anUnreachableHolderLosesTheLockAndIsStopped(Simulation run) {
+        prepare(run);
+        try (var _ = lock(first, Type.EXCLUSIVE)) {
+            first.append("db/log", "1");
+            try (var _ = run.faults().begin(FaultKind.ISOLATE, run.cluster().mounts().getFirst())) {
+                second.append("db/log", "2");
+                try (var _ = lock(second, Type.EXCLUSIVE)) {
+                    second.append("db/log", "3");
+                }
+            }
+            VirtualTime.sleep(10 * S);
+            assertRefused(() -> first.mkdir("late"));
+        }
+        VirtualTime.sleep(2 * S);
+        first.append("db/log", "4");
+        assertEquals("01234", second.text("db/log"));
+    }
+}
