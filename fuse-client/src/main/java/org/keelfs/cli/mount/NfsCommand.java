@@ -63,7 +63,8 @@ public final class NfsCommand {
                 paramLabel = "DIR",
                 description =
                         "For failover: a directory on Keelfs, outside of all exports, that"
-                                + " both gateways specify. It applies to all exports of this host.")
+                                + " both gateways specify. It applies to all exports of this host,"
+                                + " which then serves only NFS 4.")
         @Nullable Path recoveryDir;
 
         @Override
@@ -91,11 +92,12 @@ public final class NfsCommand {
             NfsServer before = NfsServer.load();
             List<NfsExport> exports =
                     NfsExport.with(before.exports(), real, network, readOnly, mount);
+            NfsExport.requireReadOnlyHolds(exports);
             new NfsServer(
                             exports,
                             recoveryDir == null ? before.recoveryDir() : checked(recoveryDir))
                     .apply();
-            warnOfNesting(exports);
+
             System.err.printf(
                     "clients use: mount -t nfs -o noacl THIS-HOST:%s DIR; their first writes may wait a minute (grace period)%n",
                     real);
@@ -135,20 +137,6 @@ public final class NfsCommand {
                         ExitCode.USAGE, "--recovery-dir takes letters, digits and . _ - /");
             }
             return real;
-        }
-
-        private static void warnOfNesting(List<NfsExport> exports) throws IOException {
-            for (NfsExport outer : exports) {
-                for (NfsExport inner : exports) {
-                    if (inner.readOnly()
-                            && !outer.readOnly()
-                            && outer.contains(inner.directory())) {
-                        System.err.printf(
-                                "warning: clients of %s can still change %s%n",
-                                outer.directory(), inner.directory());
-                    }
-                }
-            }
         }
     }
 

@@ -1,6 +1,8 @@
 package org.keelfs.cli.mount;
 
 import java.io.IOException;
+import java.math.BigInteger;
+import java.net.InetAddress;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.Collections;
@@ -56,7 +58,7 @@ record NfsExport(
                 Path = "%2$s";
                 Pseudo = "%2$s";
                 Filesystem_Id = %1$d.0;
-                Protocols = 3, 4;
+                Protocols = %6$s;
                 SecType = sys;
                 Anonymous_Uid = 65534;
                 Anonymous_Gid = 65534;
@@ -112,6 +114,46 @@ record NfsExport(
                         && Collections.indexOfSubList(other.names(), top.names()) == 0);
     }
 
+    /** Fails if a client could change a read-only export through a writable one above it. */
+    static void requireReadOnlyHolds(List<NfsExport> exports) throws IOException {
+        for (NfsExport outer : exports) {
+            for (NfsExport inner : exports) {
+                if (inner.readOnly
+                        && !outer.readOnly
+                        && overlap(inner.network, outer.network)
+                        && outer.contains(inner.directory)) {
+                    throw new CliException(
+                            ExitCode.USAGE,
+                            "%s cannot be read-only for %s, because it lies in the writable export of %s to %s"
+                                    .formatted(
+                                            inner.directory,
+                                            inner.network,
+                                            outer.directory,
+                                            outer.network));
+                }
+            }
+        }
+    }
+
+    /** Whether an address is in both networks. A network of length 0 has all, of both versions. */
+    private static boolean overlap(String one, String other) {
+        int bits = Math.min(prefixLength(one), prefixLength(other));
+        byte[] first = address(one);
+        byte[] second = address(other);
+        BigInteger difference = new BigInteger(1, first).xor(new BigInteger(1, second));
+        return bits == 0
+                || (first.length == second.length
+                        && difference.bitLength() <= first.length * Byte.SIZE - bits);
+    }
+
+    private static int prefixLength(String network) {
+        return Integer.parseInt(network.substring(network.indexOf('/') + 1));
+    }
+
+    private static byte[] address(String network) {
+        return InetAddress.ofLiteral(network.substring(0, network.indexOf('/'))).getAddress();
+    }
+
     /** Formats the exports as the contents of the export list file. */
     static String encode(List<NfsExport> exports) {
         return exports.stream()
@@ -143,7 +185,7 @@ record NfsExport(
      * The blocks of these exports in the configuration of the NFS server
      * (ganesha-export-config(8)).
      */
-    static String configuration(List<NfsExport> exports) {
+    static String configuration(List<NfsExport> exports, String protocols) {
         return exports.stream()
                 .map(
                         e ->
@@ -152,7 +194,8 @@ record NfsExport(
                                         e.directory,
                                         e.hasStableHandles ? "Major64" : "None",
                                         e.network,
-                                        e.readOnly ? "RO" : "RW"))
+                                        e.readOnly ? "RO" : "RW",
+                                        protocols))
                 .collect(Collectors.joining());
     }
 

@@ -56,7 +56,8 @@ record NfsServer(List<NfsExport> exports, @Nullable Path recoveryDir) {
             """
             # Made by `keelfs nfs`, which makes it anew with each change.
             NFS_CORE_PARAM {
-                Protocols = 3, 4;
+                Protocols = %s;
+                Enable_NLM = %s;
                 MNT_Port = 20048;
                 NLM_Port = 32803;
                 Blocked_Lock_Poller_Interval = 1;
@@ -113,16 +114,20 @@ record NfsServer(List<NfsExport> exports, @Nullable Path recoveryDir) {
      * should run.
      */
     void apply() throws IOException, InterruptedException {
+        // The locks of NFS 3 would vanish in a failover, and their holders would not be told.
+        String protocols = recoveryDir == null ? "3, 4" : "4";
         String head =
                 recoveryDir == null
-                        ? HEAD.formatted(LOCAL_RECOVERY_DIR, "")
+                        ? HEAD.formatted(protocols, true, LOCAL_RECOVERY_DIR, "")
                         : HEAD.formatted(
+                                protocols,
+                                false,
                                 recoveryDir,
                                 "\n    Server_Owner = \"keelfs-" + prepare(recoveryDir) + "\";");
         List<NfsExport> before = load().exports;
         Files.createDirectories(EXPORTS.getParent());
         write(EXPORTS, NfsExport.encode(exports));
-        write(CONFIGURATION, head + NfsExport.configuration(exports));
+        write(CONFIGURATION, head + NfsExport.configuration(exports, protocols));
         write(
                 WRAPPER,
                 WITH_UUIDS.formatted(

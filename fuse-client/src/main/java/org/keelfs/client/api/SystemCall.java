@@ -172,8 +172,8 @@ public record SystemCall(String registers) {
         return OptionalInt.of((int) argument(0));
     }
 
-    /** Returns whether the call is known to hold no directory lock while it requests attributes. */
-    public boolean locksNothing() {
+    /** Whether the call is known to open nothing, and to lock no directory. */
+    public boolean onlyLooks() {
         return LOOKS.contains(number());
     }
 

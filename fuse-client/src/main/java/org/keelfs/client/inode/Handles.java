@@ -62,6 +62,9 @@ public final class Handles {
          */
         int errorsAtOpen;
 
+        /** The thread that opened the file, or 0 if that is unknown. */
+        public volatile int opener;
+
         /** Whether a read has failed because the file has lost data. */
         public volatile boolean wasReadRefused;
 
@@ -207,6 +210,13 @@ public final class Handles {
      */
     public void onSessionLost() {
         awaitingPin.addAll(files.values());
+    }
+
+    /** The handles of files, but not of directories, that are open for reading. */
+    Stream<FileHandle> readable() {
+        return files.values().stream()
+                .filter(open -> (open.flags & (FileHandle.DIRECTORY | FileHandle.FOR_LOCK)) == 0)
+                .filter(open -> (open.flags & OpenFlags.ACCESS_MASK) != OpenFlags.WRITE_ONLY);
     }
 
     /** All handles that are open for writing. */

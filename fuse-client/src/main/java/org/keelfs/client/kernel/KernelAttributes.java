@@ -8,6 +8,7 @@ import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.lease.KernelCache;
 import org.keelfs.model.Attributes;
+import org.keelfs.model.InodeId;
 
 /**
  * Tracks whether the kernel's copy of an open file's attributes is current (docs/decisions/0024).
@@ -63,6 +64,7 @@ public final class KernelAttributes {
     private final KernelPages pages;
     private final AtomicReference<KernelView> view = new AtomicReference<>(KernelView.unknown());
     private volatile BooleanSupplier isUnchangedSinceOpen = () -> false;
+    private volatile BooleanSupplier isUnchangedSinceRefresh = () -> false;
     private volatile @Nullable CachedAppend lastAppend;
     private volatile @Nullable Attributes lastReply;
 
@@ -110,6 +112,20 @@ public final class KernelAttributes {
         return view.get().isUnchanged.getAsBoolean();
     }
 
+    /** Whether another mount may have changed the size since the kernel last accepted it. */
+    public boolean mayHaveOldSize() {
+        return !areCurrent() && !isUnchangedSinceRefresh.getAsBoolean();
+    }
+
+    /**
+     * The kernel has accepted the size, without a call that needed it.
+     *
+     * @param isUnchanged tells later whether no other mount can have changed the file since
+     */
+    public void onSizeRefreshed(BooleanSupplier isUnchanged) {
+        isUnchangedSinceRefresh = isUnchanged;
+    }
+
     /** A write through the page cache is about to extend the file to this size. */
     public void onCachedAppend(Call call, KernelCache kernel, long end) {
         lastAppend = new CachedAppend(end, System.nanoTime(), call.pid(), kernel.watchReply());
@@ -126,19 +142,20 @@ public final class KernelAttributes {
     public Attributes forReply(
             Call call,
             KernelCache kernel,
+            InodeId inode,
             boolean forSize,
             Supplier<Attributes> read,
             Supplier<BooleanSupplier> watchLease) {
-        boolean mayRefresh = forSize && call.pid() != 0;
+
         KernelView known = view.get();
-        if (mayRefresh && !known.isUnchanged.getAsBoolean()) {
+        if (forSize && !known.isUnchanged.getAsBoolean()) {
             // The kernel will discard this reply after the refresh. It therefore repeats the
             // attributes of the refresh, because reading them again could recall the lease a
             // second time.
             call.beforeWait(WaitRank.OTHER_MOUNT);
             BooleanSupplier isUnchanged = watchLease.get();
             lastReply = null;
-            if (kernel.refreshAttributes(call.pid()) && lastReply instanceof Attributes refreshed) {
+            if (refresh(call, kernel, inode) && lastReply instanceof Attributes refreshed) {
                 view.compareAndSet(known, new KernelView(isUnchanged, null));
                 return refreshed;
             }
@@ -155,17 +172,23 @@ public final class KernelAttributes {
         boolean mustKeepPages = showsAppend && isGrowingBesideReaders();
         if (mustKeepPages && isCurrent && known.hasPermissionsOf(now)) {
             boolean _ = kernel.invalidateAttributes(now.inode());
-        } else if (mayRefresh && (mustKeepPages || !isCurrent)) {
+        } else if (forSize && (mustKeepPages || !isCurrent)) {
             // The first refresh may have timed out while another mount kept the lease.
             call.beforeWait(WaitRank.OTHER_MOUNT);
             BooleanSupplier isUnchanged = watchLease.get();
-            if (kernel.refreshAttributes(call.pid())) {
+            if (refresh(call, kernel, inode)) {
                 // A direct append in progress may still add its bytes to the kernel's old size.
                 view.compareAndSet(
                         known, new KernelView(isUnchanged, pages.hasDirectWriters() ? null : now));
             }
         }
         return now;
+    }
+
+    private static boolean refresh(Call call, KernelCache kernel, InodeId inode) {
+        return call.pid() == 0
+                ? kernel.refreshAttributes(inode, 0)
+                : kernel.refreshAttributes(call.pid());
     }
 
     /**
@@ -181,12 +204,14 @@ public final class KernelAttributes {
         }
     }
 
+    /** Whether a cached write has just extended the file. */
+    public boolean isGrowing() {
+        CachedAppend append = lastAppend;
+        return append != null && System.nanoTime() - append.atNs < GROWING_NS;
+    }
+
     /** Whether a cached write has just extended the file, and another handle may be reading it. */
     public boolean isGrowingBesideReaders() {
-        CachedAppend append = lastAppend;
-        return append != null
-                && System.nanoTime() - append.atNs < GROWING_NS
-                && pages.haveSeveralHandles()
-                && !pages.hasDirectWriters();
+        return isGrowing() && pages.haveSeveralHandles() && !pages.hasDirectWriters();
     }
 }

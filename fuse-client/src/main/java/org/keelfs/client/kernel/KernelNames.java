@@ -279,7 +279,7 @@ public final class KernelNames {
         Directory told = directories.get(directory);
         while (told != null && isExpiring(told)) {
             call.beforeWait(WaitRank.OTHER_MOUNT);
-            if (kernel.isLockedByAsker(directory) && !SystemCall.of(call.pid()).locksNothing()) {
+            if (kernel.isLockedByAsker(directory) && !SystemCall.of(call.pid()).onlyLooks()) {
                 FsException.require(
                         !kernel.repeatsAfterStale(call.pid()),
                         Errno.ESTALE,

@@ -172,6 +172,11 @@ public final class KernelPages {
         return areMapped() || cachedHandles > 0;
     }
 
+    /** Whether any handle reads and writes through the kernel's pages. */
+    boolean haveHandles() {
+        return cachedHandles > 0;
+    }
+
     /** Whether more than one handle uses the kernel's pages. */
     boolean haveSeveralHandles() {
         return cachedHandles > 1;

@@ -86,9 +86,9 @@ public record RootedKernelCache(KernelCache kernel, UnaryOperator<InodeId> nodei
     }
 
     @Override
-    public boolean refreshAttributes(InodeId inode) {
+    public boolean refreshAttributes(InodeId inode, int opener) {
         LockOrder.beforeWait(WaitRank.OTHER_MOUNT);
-        return kernel.refreshAttributes(out(inode));
+        return kernel.refreshAttributes(out(inode), opener);
     }
 
     @Override

@@ -122,7 +122,8 @@ public final class TruncateBarrier {
      */
     public static boolean awaitKernelSize(Call call, KernelPages pages) {
         BooleanSupplier isApplied = pages.truncation.get();
-        if (isApplied == null) {
+        // Callers that the mount cannot see only map pages, and would wait for the full timeout.
+        if (isApplied == null || (call.pid() == 0 && !pages.haveHandles())) {
             return false;
         }
         awaitApplied(call, isApplied);

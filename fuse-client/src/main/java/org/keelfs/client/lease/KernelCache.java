@@ -100,10 +100,12 @@ public interface KernelCache {
     }
 
     /**
-     * Like {@link #refreshAttributes(int)}, for any inode that the kernel knows. Works only in a
-     * mount that runs as root.
+     * Like {@link #refreshAttributes(int)}, for any inode that the kernel knows.
+     *
+     * @param opener a thread whose process has the file open, or 0. A mount that does not run as
+     *     root needs it
      */
-    default boolean refreshAttributes(InodeId inode) {
+    default boolean refreshAttributes(InodeId inode, int opener) {
         return false;
     }
 

@@ -22,7 +22,7 @@ import org.keelfs.client.kernel.RootedKernelCache;
 import org.keelfs.client.lease.KernelCache;
 import org.keelfs.client.permissions.IdMappedFileSystem;
 import org.keelfs.client.permissions.NfsExportedFileSystem;
-import org.keelfs.client.permissions.NoSetuidInSnapshots;
+import org.keelfs.client.permissions.NoPrivilegesInSnapshots;
 import org.keelfs.client.permissions.SambaSharedFileSystem;
 import org.keelfs.client.restart.Fact;
 import org.keelfs.client.restart.MountRecord;
@@ -313,7 +313,7 @@ public final class Mount {
     }
 
     private FileSystem forKernel(FileSystem shown, boolean isExported) {
-        FileSystem files = new NoSetuidInSnapshots(shown);
+        FileSystem files = new NoPrivilegesInSnapshots(shown);
         if (files.privileges().isLoggedInUser()) {
             return new IdMappedFileSystem(
                     files, Host.ownId("unix:uid"), Host.ownId("unix:gid"), adapter.cache());
@@ -327,6 +327,7 @@ public final class Mount {
                         new SambaSharedFileSystem(
                                 files, thread -> Processes.mayBeOf(FileServer.SAMBA, thread)),
                         adapter.cache(),
+                        config.path().indexOf(Name.SNAPSHOTS) == 0,
                         thread -> Processes.mayBeOf(FileServer.NFS_GANESHA, thread),
                         () -> {
                             record.add(new Fact.Exported());

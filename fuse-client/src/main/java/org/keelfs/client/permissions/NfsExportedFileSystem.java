@@ -15,6 +15,7 @@ import org.keelfs.client.api.Call;
 import org.keelfs.client.api.Created;
 import org.keelfs.client.api.DirectorySink;
 import org.keelfs.client.api.Entry;
+import org.keelfs.client.api.FileLock;
 import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.api.FileSystemStatistics;
 import org.keelfs.client.api.ForwardingFileSystem;
@@ -24,6 +25,7 @@ import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.namespace.Acl;
+import org.keelfs.namespace.Modes;
 
 /**
  * Makes the denials of POSIX ACLs hold through NFS-Ganesha (docs/decisions/0128). Thread-safe.
@@ -39,6 +41,9 @@ import org.keelfs.namespace.Acl;
  *   <li>The kernel never stores a narrowed mode. It passes such a reply to the caller, but discards
  *       it because an invalidation has crossed it.
  * </ul>
+ *
+ * <p>In a snapshot the narrower mode also lacks the setuid and setgid bits of a program, and all
+ * permissions of a device node, because clients use those without asking.
  *
  * <p>That invalidation also discards the replies to local programs that are under way, and the
  * kernel would keep an old size or mode for as long as NFS clients keep asking. So when a file has
@@ -60,6 +65,7 @@ public final class NfsExportedFileSystem extends ForwardingFileSystem {
             Collections.synchronizedMap(BoundedMap.lru(REFRESHED_FILES_MAX));
 
     private final KernelCache kernel;
+    private final boolean isSnapshot;
     private final IntPredicate isNfsServer;
     private final Runnable invalidateAllAttributes;
 
@@ -67,16 +73,20 @@ public final class NfsExportedFileSystem extends ForwardingFileSystem {
     private volatile boolean isExported;
 
     /**
+     * @param isSnapshot whether the mount shows a single snapshot, with inode numbers like live
+     *     ones
      * @param isNfsServer tells whether a thread ID belongs to NFS-Ganesha
      * @param invalidateAllAttributes drops the attributes of all inodes from the kernel's cache
      */
     public NfsExportedFileSystem(
             FileSystem inner,
             KernelCache kernel,
+            boolean isSnapshot,
             IntPredicate isNfsServer,
             Runnable invalidateAllAttributes) {
         super(inner);
         this.kernel = kernel;
+        this.isSnapshot = isSnapshot;
         this.isNfsServer = isNfsServer;
         this.invalidateAllAttributes = invalidateAllAttributes;
     }
@@ -117,7 +127,7 @@ public final class NfsExportedFileSystem extends ForwardingFileSystem {
         if ((answer.validNs() <= 0 && !mayBeShownToServer) || !mayNeedNarrowing(real)) {
             return answer;
         }
-        int narrowed = narrowedMode(call, inode, real);
+        int narrowed = narrowedMode(call, inode, real) & ~privilegesInSnapshot(real);
         if (narrowed == real.mode()) {
             return answer;
         }
@@ -126,7 +136,7 @@ public final class NfsExportedFileSystem extends ForwardingFileSystem {
         }
         if (!isSameForKernel(refreshed.get(inode), real)) {
             call.beforeWait(WaitRank.OTHER_MOUNT);
-            if (kernel.refreshAttributes(inode)) {
+            if (kernel.refreshAttributes(inode, 0)) {
                 refreshed.put(inode, real);
             }
         }
@@ -147,8 +157,19 @@ public final class NfsExportedFileSystem extends ForwardingFileSystem {
                         || (known.size() == now.size() && known.ctimeNs() == now.ctimeNs()));
     }
 
-    private static boolean mayNeedNarrowing(Attributes file) {
-        return file.type() != FileType.SYMLINK && (file.mode() & (GROUP_BITS | OTHER_BITS)) != 0;
+    private boolean mayNeedNarrowing(Attributes file) {
+        return file.type() != FileType.SYMLINK
+                && (file.mode() & (GROUP_BITS | OTHER_BITS | privilegesInSnapshot(file))) != 0;
+    }
+
+    private int privilegesInSnapshot(Attributes file) {
+        if (!isSnapshot && !file.inode().isInSnapshot()) {
+            return 0;
+        }
+        if (NoPrivilegesInSnapshots.isDevice(file)) {
+            return file.mode();
+        }
+        return file.isRegular() ? Modes.SETUID | Modes.SETGID : 0;
     }
 
     private int narrowedMode(Call call, InodeId inode, Attributes file) {
@@ -220,6 +241,33 @@ public final class NfsExportedFileSystem extends ForwardingFileSystem {
             // The kernel's own invalidation would not discard a reply that is under way.
             boolean _ = kernel.invalidateAttributes(inode);
         }
+    }
+
+    /**
+     * NFS sends flock(2) as an fcntl(2) lock on the whole file, which flock(2) on a mount would not
+     * see. So the NFS server gets such a lock in both kinds, and any unlock ends the flock.
+     */
+    @Override
+    public void setLock(
+            Call call, InodeId inode, long handle, long owner, FileLock lock, boolean waits) {
+        boolean isWhole = lock.start() == 0 && lock.end() == Long.MAX_VALUE;
+        boolean unlocks = lock.type() == FileLock.Type.UNLOCK;
+        if (!isExported || lock.flock() || !(isWhole || unlocks) || !isNfsServer.test(call.pid())) {
+            inner.setLock(call, inode, handle, owner, lock, waits);
+            return;
+        }
+        call.requireMayBlock();
+        inner.setLock(call, inode, handle, owner, asFlock(lock.type(), lock), waits);
+        try {
+            inner.setLock(call, inode, handle, owner, lock, waits);
+        } catch (FsException e) {
+            inner.setLock(call, inode, handle, owner, asFlock(FileLock.Type.UNLOCK, lock), false);
+            throw e;
+        }
+    }
+
+    private static FileLock asFlock(FileLock.Type type, FileLock lock) {
+        return new FileLock(true, type, 0, Long.MAX_VALUE, lock.pid());
     }
 
     /** An entry does not include the ACL, so a later GETATTR decides what the kernel may cache. */

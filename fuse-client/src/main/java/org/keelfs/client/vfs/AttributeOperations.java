@@ -9,6 +9,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.AttributeChange;
 import org.keelfs.client.api.Call;
+import org.keelfs.client.api.Job;
 import org.keelfs.client.cache.CachedInode;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.data.FileData;
@@ -107,6 +108,7 @@ final class AttributeOperations {
         return state.inKernel.forReply(
                 call,
                 kernel,
+                inode,
                 forSize,
                 () ->
                         forSize && reader.shared().cached(inode) instanceof CachedInode known
@@ -212,7 +214,10 @@ final class AttributeOperations {
             int errorsBefore = state.errors.count();
             Attributes resized;
             boolean mayDecide =
-                    known.flags() == 0 && change.isLikeWrite() && !reservation.needsServer();
+                    known.flags() == 0
+                            && change.isLikeWrite()
+                            && !reservation.needsServer()
+                            && !call.job().equals(Job.GATEWAY);
             if (mayDecide && grow(state, size, change)) {
                 resized = reader.overlay(known);
             } else {

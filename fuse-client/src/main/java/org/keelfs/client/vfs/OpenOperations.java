@@ -207,7 +207,7 @@ final class OpenOperations {
         if (!reads || !accessTimes.isDue(attributes, flags)) {
             return opened;
         }
-        if (state.inKernel.isGrowingBesideReaders()) {
+        if (state.inKernel.isGrowingBesideReaders() || (opened.directIo() && opened.keepCache())) {
             // Dropping the pages now could give a reader zeros, so the open counts as the access.
             accessTimes.onRead(call, state.inode, opened.handle());
             return opened;
@@ -231,17 +231,27 @@ final class OpenOperations {
                 writes
                         ? noCache || (flags & OpenFlags.APPEND) != 0 || fillsEmptyFile(state, flags)
                         : state.pages.hasDirectWriters();
+        // The guards against the kernel's races on cached pages need to see the caller in /proc.
+        boolean isInvisible = call.pid() == 0 && kernel.mapsDirectHandles();
         // The kernel would not ask for the bytes of a file that a loss has left empty.
-        boolean direct = contended || past || state.errors.barsReads();
-        boolean cached = !direct && !noCache;
+        boolean direct = contended || past || isInvisible || state.errors.barsReads();
+        // A reader of a growing file can get zeros from its last page. The pages stay, because
+        // dropping them would do that to the readers that came earlier.
+        boolean follows =
+                !writes
+                        && state.handles.isOpenForWriting()
+                        && state.inKernel.isGrowing()
+                        && kernel.mapsDirectHandles();
+        boolean cached = !direct && !follows && !noCache;
         if (!state.handles.isOpen()) {
             state.inKernel.onFirstOpen(contended ? () -> false : leases.watch(state.inode));
         }
 
         var handle =
                 new FileHandle(state.inode, call.job(), flags, cached, state.errors.toldBefore());
+        handle.opener = call.pid();
         state.onOpen(handle);
-        return new Opened(handles.add(handle), !direct, direct, direct);
+        return new Opened(handles.add(handle), !direct, direct || follows, direct);
     }
 
     /**

@@ -33,6 +33,7 @@ import org.keelfs.client.inode.Handles;
 import org.keelfs.client.inode.InodeAccess;
 import org.keelfs.client.inode.InodeReader;
 import org.keelfs.client.inode.OpenFilePins;
+import org.keelfs.client.inode.OpenFileSizes;
 import org.keelfs.client.inode.Pins;
 import org.keelfs.client.inode.UnlinkGrace;
 import org.keelfs.client.inode.WriteBacks;
@@ -98,6 +99,7 @@ public final class Vfs implements FileSystem {
     private final NamespaceOperations names;
     private final UnlinkGrace unlinkGrace;
     private final OpenFilePins openPins;
+    private final OpenFileSizes openSizes;
     private final MountQuotas quotas;
 
     private final UnlinkRenameOperations removals;
@@ -157,6 +159,7 @@ public final class Vfs implements FileSystem {
         this.writeBacks = new WriteBacks(writer, data, states, pins, session::execute);
         this.unlinkGrace = new UnlinkGrace(states, pins, kernel);
         this.openPins = new OpenFilePins(writer, states, handles, unlinkGrace);
+        this.openSizes = new OpenFileSizes(leases, states, handles, kernel, session::execute);
         var usage = new PendingUsage(writer, data, states, writeBacks, unlinkGrace);
         this.quotas = new MountQuotas(session, reader, usage, cache::path);
         this.jobs = options.jobs();
@@ -311,6 +314,7 @@ public final class Vfs implements FileSystem {
         resumption.parts().closed().tick();
         reader.shared().sweep();
         directoryLocks.tick();
+        openSizes.tick();
         files.direct.tick(leaseReturns);
         try {
             unlinkGrace.closeDue(resumption.locks()::isReliedOn);

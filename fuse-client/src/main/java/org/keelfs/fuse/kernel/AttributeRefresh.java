@@ -93,6 +93,11 @@ final class AttributeRefresh {
         return isCorrect;
     }
 
+    /** Corrects the attributes of a file that an application has open. Blocks like the others. */
+    static boolean run(ProcessDescriptor open, NativeBuffer buffer) {
+        return refresh(open.path(), false, buffer);
+    }
+
     private static boolean refresh(String path, boolean maySeek, NativeBuffer buffer) {
         for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
             if (attempt == ATTEMPTS_BESIDE_WRITERS && maySeek) {

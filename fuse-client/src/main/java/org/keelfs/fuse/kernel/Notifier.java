@@ -255,10 +255,17 @@ final class Notifier implements KernelCache {
     }
 
     @Override
-    public boolean refreshAttributes(InodeId inode) {
+    public boolean refreshAttributes(InodeId inode, int opener) {
         Path directory = mountPoint;
         return directory != null
-                && refresh(() -> AttributeRefresh.run(directory, inode.value(), buffers.get()));
+                && refresh(
+                        () ->
+                                AttributeRefresh.run(directory, inode.value(), buffers.get())
+                                        || findDescriptors(opener, inode, () -> {}).stream()
+                                                .anyMatch(
+                                                        open ->
+                                                                AttributeRefresh.run(
+                                                                        open, buffers.get())));
     }
 
     private boolean refresh(BooleanSupplier action) {

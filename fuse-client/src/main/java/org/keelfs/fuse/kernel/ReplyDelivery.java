@@ -42,16 +42,21 @@ final class ReplyDelivery {
     }
 
     /**
-     * Returns whether the reply has been applied. Never blocks. If the caller cannot be inspected,
-     * a written reply is considered applied.
+     * Returns whether the reply has been applied. Never blocks. For a caller outside the PID
+     * namespace, only its age tells.
      */
     boolean isApplied() {
         OptionalLong written = writtenNs;
         if (written.isEmpty()) {
             return false;
         }
-        if (System.nanoTime() - written.getAsLong() > APPLIED_AFTER_NS
-                || !Processes.isRunnable(thread)) {
+        if (System.nanoTime() - written.getAsLong() > APPLIED_AFTER_NS) {
+            return true;
+        }
+        if (thread == 0) {
+            return false;
+        }
+        if (!Processes.isRunnable(thread)) {
             return true;
         }
         long cpuNs = Processes.cpuTimeNs(thread);

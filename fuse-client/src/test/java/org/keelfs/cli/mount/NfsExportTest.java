@@ -1,5 +1,6 @@
 package org.keelfs.cli.mount;
 
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -8,6 +9,9 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.function.Executable;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.keelfs.cli.output.CliException;
 
 /** File handles of NFS clients contain the ID of their export. */
@@ -27,7 +31,7 @@ class NfsExportTest {
 
     private static String idOf(Path mount, List<NfsExport> exports) {
         return Pattern.compile("Export_Id = (\\d+);\\s+Path = \"" + mount + "\"")
-                .matcher(NfsExport.configuration(exports))
+                .matcher(NfsExport.configuration(exports, "4"))
                 .results()
                 .findAny()
                 .orElseThrow()
@@ -41,6 +45,29 @@ class NfsExportTest {
         assertEquals(idOf(SECOND, both), idOf(SECOND, left));
         assertEquals(idOf(SECOND, both), idOf(SECOND, exported(left, SECOND)));
         assertEquals(both, exported(both, FIRST));
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "10.0.0.0/8, 10.1.2.0/24, true",
+        "10.1.2.3/32, 10.1.0.0/16, true",
+        "0.0.0.0/0, fd00::/8, true",
+        "fd00::/8, fd12::/16, true",
+        "10.1.0.0/17, 10.1.128.0/17, false",
+        "fd00::/16, fd01::/16, false",
+        "10.0.0.0/8, a00::/8, false"
+    })
+    void noClientOfAReadOnlyExportMayWriteAboveIt(
+            String writers, String readers, boolean isRefused) {
+        List<NfsExport> outer = NfsExport.with(List.of(), FIRST, writers, false, FIRST);
+        List<NfsExport> nested =
+                NfsExport.with(outer, FIRST.resolve("below"), readers, true, FIRST);
+        Executable check = () -> NfsExport.requireReadOnlyHolds(nested);
+        if (isRefused) {
+            assertThrows(CliException.class, check);
+        } else {
+            assertDoesNotThrow(check);
+        }
     }
 
     @Test

@@ -115,6 +115,35 @@ final class ContainersTest {
                 """);
     }
 
+    /** The mount cannot see when the kernel has applied a truncation of these processes. */
+    @Test
+    void outsideCallersReadNoZerosBesideATruncation() {
+        run(
+                """
+                wrapper='unshare --pid --fork --kill-child --mount-proc' mount_here main:/$N
+                python3 - /proc/$mounter/root$PWD/m/f >zeros <<'END'
+                import mmap, os, sys, time
+                writer = os.open(sys.argv[1], os.O_RDWR | os.O_CREAT)
+                os.write(writer, b"x" * 80)
+                mmap.mmap(writer, 80).read()
+                end = time.monotonic() + 8
+                for reader in [os.open(sys.argv[1], os.O_RDONLY) for _ in range(3)]:
+                    if os.fork() == 0:
+                        zeros = 0
+                        while time.monotonic() < end:
+                            zeros += 0 in os.pread(reader, 4096, 0)
+                        os.write(1, b"%d\\n" % zeros)
+                        os._exit(0)
+                while time.monotonic() < end:
+                    os.ftruncate(writer, 0)
+                    os.pwrite(writer, b"x" * 80, 0)
+                for _ in range(3):
+                    os.wait()
+                END
+                is "$(xargs <zeros)" '0 0 0'
+                """);
+    }
+
     @Test
     void theHostMountsAgainWhileAContainerHasTheOldMount() {
         run(

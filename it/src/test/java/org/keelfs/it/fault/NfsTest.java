@@ -149,32 +149,84 @@ final class NfsTest {
                 """);
     }
 
-    @Test
-    void writersAndLocksOutliveARebootAndAFailover() {
-        run(
-                """
-                export+=" --recovery-dir /mnt/$N.recovery"
-                cleanup() { umount -l other; remount3; }
-                start_gateway one $D/mnt3 "! $export/../$N/inside && mount --bind /mnt/$N /srv && ! ${export% *} /srv/x && umount /srv && $export"; grep 'lies in the export' one/said
-                for v in 3 4; do
+    /** Starts a writer with a lock for each of $versions. */
+    private static final String WRITERS =
+            """
+            cleanup() { umount -l other; remount3; }
+            start_writers() {
+                for v in $versions; do
                     client_mount $v /mnt/$N $v
                     client "cd /mnt/$v; exec 7>log$v; flock 7; n=0
                         until [ -e /run/stop ]; do echo \\$((++n)) >&7; sync log$v; sleep 0.2; done; echo \\$n" >count$v &
                     writers[v]=$!
                 done
-                goes_on() { for v in 3 4; do await "[ -s $A/log$v ]"; await "[ \\$(wc -l <$A/log$v) -gt $(($(wc -l <$A/log$v) + 2)) ]"; done; }
-                is_locked() { ! python3 -c 'import fcntl,sys; fcntl.lockf(open(sys.argv[1], "a"), fcntl.LOCK_EX | fcntl.LOCK_NB)' $A/log$1 2>/dev/null; }
-                goes_on; is_locked 3; is_locked 4
-
+                go_on
                 # The old device number stays in use.
                 mkdir other; mount --bind $D/mnt3 other
-                signal KILL mount3; stop_gateway; remount3; start_gateway one $D/mnt3 true
-                goes_on; is_locked 3; is_locked 4
-
-                signal KILL mount3; stop_gateway; WHOLE_GRACE=1 start_gateway two $D/mnt2 "$export"
-                goes_on; is_locked 4
+            }
+            go_on() {
+                for v in $versions; do
+                    await "[ -s $A/log$v ]"; await "[ \\$(wc -l <$A/log$v) -gt $(($(wc -l <$A/log$v) + 2)) ]"
+                done
+                for v in $versions; do
+                    exits 1 python3 -c 'import fcntl,sys; fcntl.lockf(open(sys.argv[1], "a"), fcntl.LOCK_EX | fcntl.LOCK_NB)' $A/log$v
+                done
+            }
+            end_writers() {
                 client 'touch /run/stop'
-                for v in 3 4; do wait ${writers[v]}; seq $(<count$v) | cmp - $A/log$v; done
+                for v in $versions; do wait ${writers[v]}; seq $(<count$v) | cmp - $A/log$v; done
+            }
+            """;
+
+    @Test
+    void writersAndLocksOutliveAReboot() {
+        run(
+                WRITERS
+                        + """
+                versions='3 4'; start_gateway one $D/mnt3 "$export"; start_writers
+                signal KILL mount3; stop_gateway; remount3; start_gateway one $D/mnt3 true
+                go_on; end_writers
+                """);
+    }
+
+    @Test
+    void writersAndLocksOutliveAFailoverWhichExcludesNfs3() {
+        run(
+                WRITERS
+                        + """
+                versions=4; export+=" --recovery-dir /mnt/$N.recovery"
+                start_gateway one $D/mnt3 "! $export/../$N/inside && mount --bind /mnt/$N /srv && ! ${export% *} /srv/x && umount /srv && $export"; grep 'lies in the export' one/said
+                start_writers; exits 1 client "mkdir /mnt/3; mount -t nfs -o vers=3,retry=0 $ADDRESS:/mnt/$N /mnt/3"
+                signal KILL mount3; stop_gateway; WHOLE_GRACE=1 start_gateway two $D/mnt2 "$export"
+                go_on; end_writers
+                """);
+    }
+
+    @Test
+    void aSnapshotGivesClientsNoPrivilegesAndAReadOnlyExportNoWayAround() {
+        run(
+                """
+                cp /usr/bin/id $A; chmod 6755 $A/id; mknod -m 666 $A/zero c 1 5; admin snapshot create $N
+                start_gateway one $D/mnt2 "${export/\\/$N/}; ! $export --read-only"; grep 'cannot be read-only' one/said
+                client_mount 4 /mnt 4; old=.snapshots/$N/$N
+                is "$(client "cd /mnt/4; stat -c %a {$N,$old}/{id,zero}" | xargs)" '6755 666 755 0'
+                is "$(client "setpriv --reuid 1000 /mnt/4/$old/id -u")" 1000
+                is "$(stat -c %a $D/mnt2/$old/{id,zero} | xargs)" '6755 666'
+                """);
+    }
+
+    @Test
+    void flockOnAClientAndOnAMountExcludeEachOther() {
+        run(
+                """
+                start_gateway one $D/mnt2 "$export"; touch $A/lock
+                for v in 3 4; do
+                    client_mount $v /mnt/$N $v; try="client 'flock -n /mnt/$v/lock true'"
+                    await "$try"; exec 7<$A/lock; flock 7; exits 1 eval "$try"; exec 7<&-; await "$try"
+                    client "flock /mnt/$v/lock sh -c 'touch /mnt/$v/in$v; until [ -e /run/stop$v ]; do sleep 0.1; done'" & holder=$!
+                    await "[ -e $A/in$v ]"; exits 1 flock -n $A/lock true
+                    client "touch /run/stop$v"; wait $holder; flock -w 60 $A/lock true
+                done
                 """);
     }
 

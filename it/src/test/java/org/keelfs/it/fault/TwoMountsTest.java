@@ -184,6 +184,31 @@ final class TwoMountsTest {
                 shell("HOW=" + truncation + "\n" + script).orThrow());
     }
 
+    /** None of these calls asks the mount for the size. */
+    @Test
+    void sendfileSpliceAndCopyFileRangeSeeAnotherHostsAppend() {
+        String script =
+                """
+                python3 - $A/followed $B/followed <<'END'
+                import os, sys, time
+                here, there = sys.argv[1:]
+                writer = os.open(there, os.O_WRONLY | os.O_CREAT | os.O_APPEND)
+                os.write(writer, b"a")
+                reader, target = os.open(here, os.O_RDONLY), os.open(here + ".copy", os.O_WRONLY | os.O_CREAT)
+                pipe = os.pipe()[1]
+                calls = [lambda at: os.sendfile(target, reader, at, 9), lambda at: os.splice(reader, pipe, 9, at),
+                         lambda at: os.copy_file_range(reader, target, 9, at)]
+                for at, call in enumerate(calls, 1):
+                    os.write(writer, b"b")
+                    end = time.monotonic() + 30
+                    while not (count := call(at)) and time.monotonic() < end:
+                        time.sleep(0.1)
+                    print(count)
+                END
+                """;
+        assertEquals("1\n1\n1\n", shell(script).orThrow());
+    }
+
     /** The readers' requests for attributes race with the one that lseek(2) makes. */
     @Test
     void hostsThatAppendWithLseekUnderASeparateLockFileLoseNoRecord() {
@@ -228,7 +253,7 @@ final class TwoMountsTest {
         String script =
                 """
                 python3 - $A/growing $B/growing <<'END'
-                import os, subprocess, sys
+                import ctypes, mmap, os, subprocess, sys
                 here, there = sys.argv[1:]
                 def run(*command):
                     return subprocess.check_output(command, text=True).strip()
@@ -241,7 +266,10 @@ final class TwoMountsTest {
                     return run("stat", "--cached=always", "-c", form, here)
                 for _ in range(20):
                     append()
-                print("pages kept:", int(run("fincore", "-no", "PAGES", here)) > 10)
+                with mmap.mmap(reader, 0, access=mmap.ACCESS_COPY) as mapped:
+                    resident = ctypes.create_string_buffer(20)
+                    ctypes.CDLL(None).mincore(ctypes.byref(ctypes.c_char.from_buffer(mapped)), len(mapped), resident)
+                print("pages kept:", resident.raw.count(1) > 10)
                 os.chmod(here, 0o666)
                 run("setfacl", "-m", "g::r,o::r", here)
                 append()

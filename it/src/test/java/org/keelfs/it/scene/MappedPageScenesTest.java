@@ -13,6 +13,7 @@ import static org.keelfs.it.system.kernel.KernelModel.PAGE_BYTES;
 import java.util.Arrays;
 import org.junit.jupiter.api.Tag;
 import org.keelfs.base.Errno;
+import org.keelfs.client.api.OpenFlags;
 import org.keelfs.it.cluster.Tags;
 import org.keelfs.it.system.Simulation;
 import org.keelfs.it.system.cluster.FaultInjector.Injected;
@@ -225,5 +226,22 @@ final class MappedPageScenesTest {
         byte[] bytes = new byte[PAGE_BYTES];
         Arrays.fill(bytes, (byte) version);
         return bytes;
+    }
+
+    /** The kernel may drop the last page during an append, and its reader would then get zeros. */
+    @Scene("programs=0")
+    void onlyTheReaderOfAGrowingFileBypassesThePageCache(Simulation run) {
+        var shell = MountShell.on(run, 1);
+        shell.append("log", "old");
+        try (Descriptor log = shell.open("log")) {
+            log.write(3, new byte[] {'x'}, true);
+            try (Descriptor reader = shell.process().open(log.inode(), OpenFlags.READ_ONLY)) {
+                assertFalse(reader.isCached());
+            }
+            VirtualTime.sleep(2 * S);
+            try (Descriptor reader = shell.process().open(log.inode(), OpenFlags.READ_ONLY)) {
+                assertTrue(reader.isCached());
+            }
+        }
     }
 }

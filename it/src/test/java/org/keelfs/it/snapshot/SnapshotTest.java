@@ -138,6 +138,19 @@ for name in setuid setgid capable; do fails 'Permission denied' as_user ./$name;
     }
 
     @Test
+    void opensNoDeviceForUsers() {
+        sh("mkdir -m 755 dev; mknod -m 666 dev/zero c 1 5");
+        host.create("first");
+        sh(
+"""
+as_user() { setpriv --reuid 1234 --regid 1234 --clear-groups "$@"; }
+cd $OTHER/dev; as_user head -c 1 zero >/dev/null; rm zero
+cd ../.snapshots/first/dev; ls -l >/dev/null; [ $(stat -c %a zero) = 666 ]; [ $(as_user stat -c %a zero) = 666 ]
+fails 'Permission denied' as_user head -c 1 zero
+""");
+    }
+
+    @Test
     void isReadOnly() {
         sh("mkdir kept; echo x >kept/file");
         host.create("now");

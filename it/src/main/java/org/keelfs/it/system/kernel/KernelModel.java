@@ -107,6 +107,11 @@ public final class KernelModel implements KernelCache {
         return new UserProcess(this, processes.start(ProcessTree.INIT, true));
     }
 
+    /** Starts a process whose session the mount cannot see, and which thus counts as a gateway. */
+    public UserProcess startGateway() {
+        return new UserProcess(this, processes.start(ProcessTree.INIT, false));
+    }
+
     private CachedInode cached(InodeId inode) {
         return inodes.computeIfAbsent(inode, _ -> new CachedInode());
     }
