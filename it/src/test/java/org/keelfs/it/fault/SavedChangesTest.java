@@ -31,8 +31,11 @@ final class SavedChangesTest {
                         HostScripts.withShortTerm().nodes(1).replicas(1).mounts(3), directory);
     }
 
-    /** The mount namespaces of other tests get a copy of the mount, and only the last umount(2) counts. */
-private static final String UMOUNT =
+    /**
+     * The mount namespaces of other tests get a copy of the mount, and only the last umount(2)
+     * counts.
+     */
+    private static final String UMOUNT =
 """
 last_umount() {
   local p; for p in $(grep -ls " $D/mnt3 " /proc/[0-9]*/mountinfo | cut -d / -f 3); do
@@ -41,7 +44,7 @@ last_umount() {
 }
 """;
 
-/** Makes changes of each kind that a mount could queue, and compares two trees. */
+    /** Makes changes of each kind that a mount could queue, and compares two trees. */
     private static final String TREES =
 """
 fill() (
@@ -57,7 +60,8 @@ fill expected
     @Test
     void eachKindOfSyncStoresAllChanges() {
         hosts.run(
-                UMOUNT + TREES
+                UMOUNT
+                        + TREES
                         +
 """
 remount3; is $(findmnt -no FSTYPE $D/mnt3) fuseblk.keelfs
@@ -90,7 +94,9 @@ done
 
     @Test
     void onlyAPlainUnmountWaitsThroughAnOutage() {
-        hosts.run(UMOUNT +
+        hosts.run(
+                UMOUNT
+                        +
 """
 is_waiting() { sleep 3; kill -0 $1; }
 remount3; signal STOP node1; echo waited >$C/a; last_umount & umount=$!
