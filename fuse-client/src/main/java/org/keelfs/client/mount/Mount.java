@@ -90,7 +90,7 @@ public final class Mount {
 
     private final CompletableFuture<@Nullable Void> unmounted = new CompletableFuture<>();
     private volatile int exitCode = CLEAN;
-    private volatile boolean isSignalled;
+    private volatile boolean unmountsItself;
 
     /** Whether umount(2) waits for the last flush, however long that takes. */
     private volatile boolean isAwaited;
@@ -160,6 +160,7 @@ public final class Mount {
             mount.startFirst();
             onReady.run();
         } catch (IOException | RuntimeException e) {
+            mount.unmountsItself = true;
             adapter.close();
             mount.stack.close();
             mount.ended.countDown();
@@ -395,8 +396,8 @@ public final class Mount {
 
         @Override
         public void onUnmount(boolean isPatient) {
-            if (isSignalled) {
-                return; // It is this process that unmounts.
+            if (unmountsItself) {
+                return;
             }
             isAwaited = isPatient;
             unmounted.complete(null);
@@ -411,7 +412,7 @@ public final class Mount {
     }
 
     private int finish() {
-        if (!stack.flush(() -> isAwaited && !isSignalled).isEmpty()) {
+        if (!stack.flush(() -> isAwaited && !unmountsItself).isEmpty()) {
             return keepUnsaved();
         }
         lostAndFound.awaitKept();
@@ -464,7 +465,7 @@ public final class Mount {
      */
     void stop(long signalNs) {
         long deadlineNs = signalNs + STOP_MAX.toNanos();
-        isSignalled = true;
+        unmountsItself = true;
         onStopping();
         try {
             // umount(2) waits for mapped pages, which may in turn wait for unresponsive servers.

@@ -200,6 +200,9 @@ public final class KernelMount extends MountLife {
         if (connection instanceof KernelConnection inherited && isConnected()) {
             onMounted();
             onServed(inherited.mounted());
+            if (inherited.mounted().type().equals(Mounting.BLOCK_TYPE)) {
+                abort(); // Nobody would reply to DESTROY.
+            }
             detach();
         }
     }
@@ -237,7 +240,7 @@ public final class KernelMount extends MountLife {
                 devices.forEach(device -> device.join(first));
                 notifier.connect(devices.getFirst(), negotiation, dir());
             } catch (RuntimeException e) {
-                Mounting.unmount(dir(), true);
+                MountPoint.removeDead(dir());
                 endThreads();
                 devices.forEach(Device::close);
                 throw e;
