@@ -60,7 +60,8 @@ public final class LockProofs {
         var proof =
                 LockProof.newBuilder()
                         .setNumber(++lastNumber)
-                        .setHeld(LockCodec.set(held, delegated));
+                        .addAllLocks(held.stream().map(LockCodec::encode).toList())
+                        .setDelegated(delegated);
         return proof.setMac(macOf(session, inode, proof.build())).build();
     }
 
@@ -80,9 +81,9 @@ public final class LockProofs {
             return 0;
         }
         var held = new InodeLocks();
-        LockCodec.locks(session, proof.getHeld()).forEach(held::put);
+        proof.getLocksList().forEach(lock -> held.put(LockCodec.decode(session, lock)));
         boolean covers =
-                proof.getHeld().getDelegated()
+                proof.getDelegated()
                         || (!claim.delegated() && claim.locks().stream().allMatch(held::covers));
         return covers ? proof.getNumber() : 0;
     }
