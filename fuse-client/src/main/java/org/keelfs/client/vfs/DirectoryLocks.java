@@ -75,7 +75,7 @@ final class DirectoryLocks {
     private final AtomicInteger ticked = new AtomicInteger();
 
     /**
-     * @param lastReturnNs when this mount last gave up a lease, so that another could change a file
+     * @param lastReturnNs when this mount last gave up the lease on an open file
      */
     DirectoryLocks(
             VfsParts parts,
@@ -339,8 +339,8 @@ final class DirectoryLocks {
     }
 
     /**
-     * Whether the other host may have changed something that the job has read from the cache, in
-     * the belief that it had the lock.
+     * Whether the other host may have changed a file that the job has read in the belief that it
+     * had the lock. Such a file was open already, because an open waits for the lock.
      */
     private boolean mayHaveReadStale(DirectoryWatch watch) {
         return lastReturnNs.getAsLong() - watch.inKernel.unlockedNs() > 0;

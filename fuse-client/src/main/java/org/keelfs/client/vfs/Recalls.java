@@ -56,7 +56,9 @@ final class Recalls implements RecallTarget {
     final LostFiles lostFiles;
     final Conflicts conflicts = new Conflicts();
 
-    /** The {@link System#nanoTime} at which a lease was last given up entirely. */
+    /**
+     * The {@link System#nanoTime} at which the lease on an open file was last given up entirely.
+     */
     volatile long lastReturnNs = System.nanoTime();
 
     Recalls(
@@ -125,6 +127,13 @@ final class Recalls implements RecallTarget {
         writeBacks.sendFlushed(inodes.stream().filter(this::isOwnedAndStored).toList());
     }
 
+    private boolean isOpenFile(InodeId inode) {
+        return states.ifPresent(inode) instanceof FileState state
+                && state.handles.isOpen()
+                && cache.inode(inode) instanceof CachedInode known
+                && known.attributes().isRegular();
+    }
+
     /** Whether the size of a file can be sent now. */
     private boolean isOwnedAndStored(InodeId inode) {
         FileState state = states.ifPresent(inode);
@@ -149,7 +158,9 @@ final class Recalls implements RecallTarget {
             direct.beforeReturn(inode);
         }
         if (keep == LeaseMode.NONE) {
-            lastReturnNs = System.nanoTime();
+            if (isOpenFile(inode)) {
+                lastReturnNs = System.nanoTime();
+            }
             // This must precede the return, because another mount may change directory entries
             // right after it.
             kernelNames.takeBack(inode);
