@@ -53,7 +53,7 @@ import org.keelfs.namespace.Xattrs;
 /** An import or a restore gives an equal tree, or says that it does not. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(value = 300, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-@Tag(Tags.EXTENDED)
+@Tag(Tags.COMMANDS)
 final class FaithfulCopyTest {
     private static final Call USER = new Call(new Caller(1000, 1000, new int[0]), 1, 022, true);
 
