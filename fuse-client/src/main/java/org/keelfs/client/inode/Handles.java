@@ -213,7 +213,7 @@ public final class Handles {
     }
 
     /** The handles of files, but not of directories, that are open for reading. */
-    Stream<FileHandle> readable() {
+    public Stream<FileHandle> readable() {
         return files.values().stream()
                 .filter(open -> (open.flags & (FileHandle.DIRECTORY | FileHandle.FOR_LOCK)) == 0)
                 .filter(open -> (open.flags & OpenFlags.ACCESS_MASK) != OpenFlags.WRITE_ONLY);

@@ -9,7 +9,6 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -65,7 +64,6 @@ final class DirectoryLocks {
     private final OpenFilePins pins;
     private final CloseOperations closes;
     private final KernelCache kernel;
-    private final LongSupplier lastReturnNs;
 
     private final Map<Key, DirectoryWatch> watches = new LinkedHashMap<>();
 
@@ -74,9 +72,6 @@ final class DirectoryLocks {
 
     private final AtomicInteger ticked = new AtomicInteger();
 
-    /**
-     * @param lastReturnNs when this mount last gave up the lease on an open file
-     */
     DirectoryLocks(
             VfsParts parts,
             Handles handles,
@@ -84,8 +79,7 @@ final class DirectoryLocks {
             LockOperations locks,
             OpenFilePins pins,
             CloseOperations closes,
-            KernelCache kernel,
-            LongSupplier lastReturnNs) {
+            KernelCache kernel) {
         this.parts = parts;
         this.handles = handles;
         this.jobs = jobs;
@@ -93,7 +87,6 @@ final class DirectoryLocks {
         this.pins = pins;
         this.closes = closes;
         this.kernel = kernel;
-        this.lastReturnNs = lastReturnNs;
     }
 
     // ---- the job's handles ----
@@ -343,7 +336,18 @@ final class DirectoryLocks {
      * had the lock. Such a file was open already, because an open waits for the lock.
      */
     private boolean mayHaveReadStale(DirectoryWatch watch) {
-        return lastReturnNs.getAsLong() - watch.inKernel.unlockedNs() > 0;
+        long sinceNs = watch.inKernel.unlockedNs();
+        return handles.readable()
+                .anyMatch(
+                        open ->
+                                parts.states().ifPresent(open.inode) instanceof FileState state
+                                        && state.returnedNs - sinceNs > 0
+                                        && mayBeOf(watch.job, open));
+    }
+
+    private boolean mayBeOf(Job job, FileHandle open) {
+        Job opener = jobs.identify(new Call(Caller.ROOT, open.opener, 0, true)).job();
+        return !opener.canBeStopped() || opener.isWithin(job);
     }
 
     private boolean refuse(DirectoryWatch watch) {

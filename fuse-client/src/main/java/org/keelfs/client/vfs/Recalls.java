@@ -56,11 +56,6 @@ final class Recalls implements RecallTarget {
     final LostFiles lostFiles;
     final Conflicts conflicts = new Conflicts();
 
-    /**
-     * The {@link System#nanoTime} at which the lease on an open file was last given up entirely.
-     */
-    volatile long lastReturnNs = System.nanoTime();
-
     Recalls(
             VfsParts parts,
             KernelNames kernelNames,
@@ -127,13 +122,6 @@ final class Recalls implements RecallTarget {
         writeBacks.sendFlushed(inodes.stream().filter(this::isOwnedAndStored).toList());
     }
 
-    private boolean isOpenFile(InodeId inode) {
-        return states.ifPresent(inode) instanceof FileState state
-                && state.handles.isOpen()
-                && cache.inode(inode) instanceof CachedInode known
-                && known.attributes().isRegular();
-    }
-
     /** Whether the size of a file can be sent now. */
     private boolean isOwnedAndStored(InodeId inode) {
         FileState state = states.ifPresent(inode);
@@ -158,8 +146,8 @@ final class Recalls implements RecallTarget {
             direct.beforeReturn(inode);
         }
         if (keep == LeaseMode.NONE) {
-            if (isOpenFile(inode)) {
-                lastReturnNs = System.nanoTime();
+            if (states.ifPresent(inode) instanceof FileState state) {
+                state.returnedNs = System.nanoTime();
             }
             // This must precede the return, because another mount may change directory entries
             // right after it.

@@ -214,16 +214,7 @@ public final class Vfs implements FileSystem {
     }
 
     private DirectoryLocks newDirectoryLocks(VfsParts parts) {
-        var made =
-                new DirectoryLocks(
-                        parts,
-                        handles,
-                        jobs,
-                        locks,
-                        openPins,
-                        closes,
-                        kernel,
-                        () -> recalls.lastReturnNs);
+        var made = new DirectoryLocks(parts, handles, jobs, locks, openPins, closes, kernel);
         jobs.beforeChange(call -> made.require(call, true));
         return made;
     }

@@ -153,6 +153,11 @@ final class FileLocksTest {
         a.does("flock 2 sh");
         lockDirectory(b, 2, "sh");
         b.does("open 3 " + file(2, "d").resolve("LOCK") + " ro");
+        // A job gets EIO after a wait if another host has meanwhile used one of its open files.
+        List.of("close 0", "close 1").forEach(a::does);
+        List.of("close 1", "close 3").forEach(b::does);
+        b.does("close 2");
+        lockDirectory(b, 2, "sh");
         a.does("flock 2 un");
         b.does("flock 2 ex");
         b.does("write 0 second");
@@ -169,7 +174,7 @@ final class FileLocksTest {
                 setsid -w bash -ec 'exec 9<%1$s; flock 9; touch %1$s/first; setsid cat %3$s &>/dev/null &'
                 if setsid -w flock %2$s touch %2$s/second; then echo both; fi
                 : >%3$s; setsid -w flock %2$s touch %2$s/third
-                for i in 1 2 3 4 5; do for d in %1$s %2$s; do flock $d sh -c "echo >>$d/turns"; done; done
+                for i in 1 2 3 4 5; do for d in %1$s %2$s; do setsid -w flock $d sh -c "echo >>$d/turns"; done; done
                 ls %1$s; wc -l <%1$s/turns
                 """
                         .formatted(file(1, "d"), file(2, "d"), directory.resolve("pipe"));
