@@ -199,7 +199,10 @@ public final class Mount {
                             .toBuilder()
                             .setSupervisor(supervisor.pid())
                             .build());
-            supervisor.onMounted(dir, connection.abortFile(), obstacle.isEmpty());
+            // After an early unmount, the connection's number may belong to another mount already.
+            if (adapter.isMounted()) {
+                supervisor.onMounted(dir, connection.abortFile(), obstacle.isEmpty());
+            }
             if (obstacle.isEmpty() && adapter instanceof KernelMount served) {
                 supervisor.reportProgress(served::readsRequests);
             }

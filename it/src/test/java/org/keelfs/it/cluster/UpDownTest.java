@@ -30,7 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(value = 300, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-@Tag(Tags.EXTENDED)
+@Tag(Tags.COMMANDS)
 final class UpDownTest {
     private static final Duration SHELL = Duration.ofSeconds(60);
 

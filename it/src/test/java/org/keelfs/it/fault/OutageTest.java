@@ -69,7 +69,7 @@ signal CONT node1 node2 node3; wait $reader; sync $A/f; cmp $A/f $B/f
 head -c 4M /dev/urandom >$B/dead; sync $B/dead; truncate -s 1M $A/hole; sync $A/hole
 signal STOP node1 node2 node3
 fio --name=deep --filename=$A/dead --readonly --rw=randread --direct=1 --ioengine=libaio --iodepth=600 & fio=$!
-waiting=/sys/fs/fuse/connections/$(mountpoint -d $D/mnt1 | cut -d: -f2)/waiting
+waiting=/sys/fs/fuse/connections/$(($(mountpoint -d $D/mnt1 | sed "s/:/ << 20 | /")))/waiting
 await '[ $(<$waiting) -ge 128 ]'; timeout -s KILL 30 cmp -n 1M $A/hole /dev/zero
 signal CONT node1 node2 node3; wait $fio
 await '[ $(<${waiting%/*}/max_background) = 128 ]'
