@@ -66,6 +66,7 @@ final class CloseOperations {
         if (open == null || !open.isWritable()) {
             return;
         }
+        open.wasClosed = true;
         if (waits.getAsBoolean()) {
             call.beforeWait(WaitRank.SERVER);
             data.flush(inode);
@@ -86,6 +87,16 @@ final class CloseOperations {
         if (failure != null) {
             throw failure;
         }
+    }
+
+    /**
+     * Whether a mapped page must be stored before the reply to its write-back. A mapping outlives
+     * its descriptor, and munmap(2) writes its pages back without another close(2).
+     */
+    boolean storesPagesOf(long handle) {
+        return handles.file(handle) instanceof FileHandle open
+                && open.wasClosed
+                && waits.getAsBoolean();
     }
 
     /**

@@ -8,6 +8,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.AttributeChange;
 import org.keelfs.client.api.CachedAttributes;
 import org.keelfs.client.api.Call;
@@ -725,6 +726,10 @@ public final class Vfs implements FileSystem {
         if (!append && headroom > 0 && headroom < source.remaining()) {
             source.limit(source.position() + (int) headroom);
         }
+        boolean stores = fromPageCache && closes.storesPagesOf(handle);
+        if (stores) {
+            call.beforeWait(WaitRank.SERVER);
+        }
         int start = source.position();
         var write =
                 new FileOperations.Write(
@@ -738,6 +743,9 @@ public final class Vfs implements FileSystem {
                                         : jobs.admit(call),
                                 write)
                         : files.completeWrite(jobs.identify(call), write, earlier.getFirst());
+        if (stores) {
+            writeBacks.store(in(inode));
+        }
         int count = source.limit() - start;
         if (at != offset && count > 0) {
             onMovedAppend(call, inode, handle);

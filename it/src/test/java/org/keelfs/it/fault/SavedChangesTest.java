@@ -93,6 +93,22 @@ done
     }
 
     @Test
+    void aMappingThatOutlivesItsDescriptorIsStoredWithoutSync() {
+        hosts.run(
+"""
+remount3 -o syncfs=false; truncate -s 3M $C/f
+python3 - $C/f <<'END'
+import ctypes, os, sys
+libc = ctypes.CDLL(None); libc.mmap.restype = ctypes.c_void_p
+fd = os.open(sys.argv[1], os.O_RDWR)
+at = libc.mmap(None, 3 << 20, 3, 1, fd, ctypes.c_long(0))
+os.close(fd); ctypes.memset(at, ord('x'), 3 << 20)
+END
+remount3; is $(tr -cd x <$A/f | wc -c) $((3 << 20))
+""");
+    }
+
+    @Test
     void onlyAPlainUnmountWaitsThroughAnOutage() {
         hosts.run(
                 UMOUNT
