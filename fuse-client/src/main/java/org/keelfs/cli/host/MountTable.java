@@ -1,7 +1,6 @@
 package org.keelfs.cli.host;
 
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -13,14 +12,13 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.fuse.kernel.ListedMount;
 
 /**
  * Finds mounted file systems, and the processes that serve them, by reading proc(5). It never
  * accesses the mounts themselves, because a hung mount would block this process.
  */
 public final class MountTable {
-    private static final Path SELF = Path.of("/proc/self");
-
     private MountTable() {}
 
     /**
@@ -40,32 +38,31 @@ public final class MountTable {
      * there are several. An automounter's trigger is ignored, because it exists to be mounted over.
      */
     public static Optional<String> typeAt(Path path) throws IOException {
-        return typeAt(path, mountinfo(SELF));
+        return typeAt(path, ListedMount.of("self"));
     }
 
-    static Optional<String> typeAt(Path path, List<String> mountinfo) {
-        String wanted = path.toString();
-        return mountinfo.stream()
-                .filter(line -> unescape(line.split(" ", 6)[4]).equals(wanted))
-                .map(line -> line.substring(line.indexOf(" - ") + 3).split(" ", 2)[0])
+    static Optional<String> typeAt(Path path, List<ListedMount> mounts) {
+        return mounts.stream()
+                .filter(mount -> mount.point().equals(path.toString()))
+                .map(mount -> mount.mounted().type())
                 .reduce((_, later) -> later)
                 .filter(type -> !type.equals("autofs"));
     }
 
     /** The mount points of all Keelfs mounts. */
     public static List<Path> points() throws IOException {
-        List<String> mountinfo = mountinfo(SELF);
-        return mountinfo.stream()
-                .filter(line -> line.contains(".keelfs "))
-                .map(line -> Path.of(unescape(line.split(" ", 6)[4])))
-                .filter(point -> isKeelfs(typeAt(point, mountinfo).orElse("")))
+        List<ListedMount> mounts = ListedMount.of("self");
+        return mounts.stream()
+                .filter(mount -> isKeelfs(mount.mounted().type()))
+                .map(mount -> Path.of(mount.point()))
+                .filter(point -> isKeelfs(typeAt(point, mounts).orElse("")))
                 .distinct()
                 .toList();
     }
 
     public static boolean isMountedBelow(Path dir) throws IOException {
-        return mountinfo(SELF).stream()
-                .map(line -> Path.of(unescape(line.split(" ", 6)[4])))
+        return ListedMount.of("self").stream()
+                .map(mount -> Path.of(mount.point()))
                 .anyMatch(point -> point.startsWith(dir) && !point.equals(dir));
     }
 
@@ -76,9 +73,9 @@ public final class MountTable {
      * @throws CliException if there is none
      */
     public static Path mountOf(Path path) throws IOException {
-        List<String> mountinfo = mountinfo(SELF);
+        List<ListedMount> mounts = ListedMount.of("self");
         for (Path at = path.toAbsolutePath().normalize(); at != null; at = at.getParent()) {
-            if (isKeelfs(typeAt(at, mountinfo).orElse(""))) {
+            if (isKeelfs(typeAt(at, mounts).orElse(""))) {
                 return at;
             }
         }
@@ -97,31 +94,13 @@ public final class MountTable {
      * file system other than Keelfs.
      */
     public static @Nullable VolumeMount volumeAt(Path path) throws IOException {
-        VolumeMount found = null;
-        Path deepest = Path.of("/");
-        for (String line : mountinfo(SELF)) {
-            String[] fields = line.split(" ", 6);
-            Path point = Path.of(unescape(fields[4]));
-            if (path.startsWith(point) && point.startsWith(deepest)) {
-                String[] kind = line.substring(line.indexOf(" - ") + 3).split(" ", 3);
-                deepest = point;
-                String[] source = unescape(kind[1]).replaceFirst("^keelfs:", "").split(":/", 2);
-                Path root = Path.of("/", source.length > 1 ? source[1] : "", unescape(fields[3]));
-                found = isKeelfs(kind[0]) ? new VolumeMount(point, source[0], root) : null;
-            }
+        ListedMount mount = ListedMount.covering(path).orElse(null);
+        if (mount == null || !isKeelfs(mount.mounted().type())) {
+            return null;
         }
-        return found;
-    }
-
-    /**
-     * Decodes a field of mountinfo, in which the kernel escapes space, tab, newline and backslash
-     * as three octal digits.
-     */
-    private static String unescape(String field) {
-        return field.replace("\\040", " ")
-                .replace("\\011", "\t")
-                .replace("\\012", "\n")
-                .replace("\\134", "\\");
+        String[] source = mount.mounted().source().replaceFirst("^keelfs:", "").split(":/", 2);
+        Path root = Path.of("/", source.length > 1 ? source[1] : "", mount.root());
+        return new VolumeMount(Path.of(mount.point()), source[0], root);
     }
 
     /**
@@ -228,37 +207,22 @@ public final class MountTable {
     public static List<Holder> holdersOf(String device) {
         var byMountId = new LinkedHashMap<String, Holder>();
         for (ProcessHandle process : ProcessHandle.allProcesses().toList()) {
-            for (String line : mountsOf(process)) {
-                String[] fields = line.split(" ", 6);
-                if (fields[2].equals(device)) {
+            for (ListedMount mount : mountsOf(process)) {
+                if (mount.mounted().device().equals(device)) {
                     byMountId.putIfAbsent(
-                            fields[0], new Holder(process.pid(), Path.of(unescape(fields[4]))));
+                            mount.id(), new Holder(process.pid(), Path.of(mount.point())));
                 }
             }
         }
         return List.copyOf(byMountId.values());
     }
 
-    private static List<String> mountsOf(ProcessHandle process) {
+    private static List<ListedMount> mountsOf(ProcessHandle process) {
         try {
-            return mountinfo(procOf(process));
+            return ListedMount.of(Long.toString(process.pid()));
         } catch (IOException _) {
             return List.of(); // The process has exited.
         }
-    }
-
-    /**
-     * Reads the mountinfo lines of a process. It decodes leniently and splits only at newlines,
-     * because a mount point need not be UTF-8 and may contain a carriage return.
-     */
-    private static List<String> mountinfo(Path proc) throws IOException {
-        return Stream.of(
-                        new String(
-                                        Files.readAllBytes(proc.resolve("mountinfo")),
-                                        StandardCharsets.UTF_8)
-                                .split("\n", -1))
-                .filter(line -> !line.isEmpty())
-                .toList();
     }
 
     /**

@@ -6,34 +6,42 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * A line of proc_pid_mountinfo(5).
  *
+ * @param root the directory of the file system that the mount shows
  * @param peerGroups its field {@code shared:N}, if it has one
  */
-record ListedMount(String point, List<String> peerGroups, MountPoint.Mounted mounted) {
+public record ListedMount(
+        String id, String root, String point, List<String> peerGroups, MountPoint.Mounted mounted) {
     private static final int OPTIONAL_FIELDS_AT = 6;
 
     /** The mounts that a process sees. Of several on one directory, the topmost is the last. */
-    static List<ListedMount> of(String process) throws IOException {
+    public static List<ListedMount> of(String process) throws IOException {
         Path file = Path.of("/proc", process, "mountinfo");
-        return Files.readAllLines(file, StandardCharsets.ISO_8859_1).stream()
-                .map(line -> parse(List.of(line.split(" ", -1))))
+        // A name need not be UTF-8, and may contain a carriage return.
+        return Stream.of(Files.readString(file, StandardCharsets.ISO_8859_1).split("\n", -1))
+                .filter(line -> !line.isEmpty())
+                .map(ListedMount::parse)
                 .toList();
     }
 
-    /** The mount on which this real path lies. */
-    static ListedMount covering(Path path) throws IOException {
+    /** The mount on which this real path lies. In a chroot, there may be none. */
+    public static Optional<ListedMount> covering(Path path) throws IOException {
         return of("self").stream()
                 .filter(mount -> (path + "/").startsWith(mount.point.replaceFirst("/?$", "/")))
-                .reduce((one, later) -> one.point.length() > later.point.length() ? one : later)
-                .orElseThrow(() -> new IOException("no mount contains " + path));
+                .reduce((one, later) -> one.point.length() > later.point.length() ? one : later);
     }
 
-    private static ListedMount parse(List<String> fields) {
+    public static ListedMount parse(String line) {
+        List<String> fields = List.of(line.split(" ", -1));
         int dash = fields.indexOf("-");
         return new ListedMount(
+                fields.get(0),
+                unescape(fields.get(3)),
                 unescape(fields.get(4)),
                 fields.subList(OPTIONAL_FIELDS_AT, dash).stream()
                         .filter(field -> field.startsWith("shared:"))

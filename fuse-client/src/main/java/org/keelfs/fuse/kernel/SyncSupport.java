@@ -48,7 +48,8 @@ public final class SyncSupport {
             if (namespace("pid") != HOST_PIDS) {
                 return false;
             }
-            List<String> groups = ListedMount.covering(dir).peerGroups();
+            List<String> groups =
+                    ListedMount.covering(dir).map(ListedMount::peerGroups).orElse(List.of());
             return ListedMount.of("1").stream()
                     .anyMatch(ofHost -> !Collections.disjoint(ofHost.peerGroups(), groups));
         } catch (IOException _) {
