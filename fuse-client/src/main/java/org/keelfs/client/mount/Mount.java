@@ -188,7 +188,7 @@ public final class Mount {
         KernelConnection connection =
                 adapter instanceof KernelMount kernel ? kernel.connection() : null;
         String obstacle = obstacleToRestart(connection);
-        if (supervisor != null && connection != null) {
+        if (supervisor != null && connection != null && adapter instanceof KernelMount served) {
             supervisor.addToHead(
                     MountHeads.of(
                                     config,
@@ -199,11 +199,8 @@ public final class Mount {
                             .toBuilder()
                             .setSupervisor(supervisor.pid())
                             .build());
-            // After an early unmount, the connection's number may belong to another mount already.
-            if (adapter.isMounted()) {
-                supervisor.onMounted(dir, connection.abortFile(), obstacle.isEmpty());
-            }
-            if (obstacle.isEmpty() && adapter instanceof KernelMount served) {
+            supervisor.onMounted(dir, served.abortFile(), obstacle.isEmpty());
+            if (obstacle.isEmpty()) {
                 supervisor.reportProgress(served::readsRequests);
             }
         }

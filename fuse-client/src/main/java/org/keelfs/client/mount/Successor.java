@@ -145,8 +145,7 @@ public final class Successor {
             throw new FsException(Errno.EINTR, "the restart was cancelled");
         }
         if (purpose == Supervisor.Purpose.ADOPTER) {
-            Path abortFile = MountHeads.connection(head).abortFile();
-            supervisor.onMounted(Path.of(head.getMountPoint()), abortFile, true);
+            supervisor.onMounted(Path.of(head.getMountPoint()), adapter.abortFile(), true);
         }
         supervisor.onRunning();
         supervisor.reportProgress(adapter::readsRequests);

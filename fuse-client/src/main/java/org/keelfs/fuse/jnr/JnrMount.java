@@ -105,7 +105,7 @@ public final class JnrMount extends MountLife {
             throw new MountException("interrupted while mounting on " + dir(), e);
         }
         onMounted();
-        onServed(MountPoint.mountedOn(dir()));
+        onServed(MountPoint.mountedOn(dir()), this::isMounted);
         operations.disownShutdownHook();
         LOG.info("mounted on {} with libfuse 2", dir());
     }

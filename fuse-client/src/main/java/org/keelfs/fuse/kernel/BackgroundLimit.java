@@ -20,8 +20,8 @@ final class BackgroundLimit {
     /** Unknown at first, because an earlier process of this mount may have raised the limit. */
     private int extra = -1;
 
-    BackgroundLimit(MountPoint.Mounted mounted) {
-        this.file = Mounting.abortFile(mounted).resolveSibling("max_background");
+    BackgroundLimit(ControlFiles files) {
+        this.file = files.file("max_background");
     }
 
     /**

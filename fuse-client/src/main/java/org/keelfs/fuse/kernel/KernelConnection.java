@@ -1,6 +1,5 @@
 package org.keelfs.fuse.kernel;
 
-import java.nio.file.Path;
 import org.keelfs.fuse.kernel.protocol.InitFlag;
 
 /**
@@ -19,11 +18,6 @@ public record KernelConnection(
     /** Whether the kernel can send unanswered requests again, as it can from Linux 6.9. */
     public boolean canResend() {
         return negotiation().has(InitFlag.HAS_RESEND);
-    }
-
-    /** The file in fusectl that aborts the connection. It may be missing. */
-    public Path abortFile() {
-        return Mounting.abortFile(mounted);
     }
 
     Negotiation negotiation() {

@@ -120,6 +120,7 @@ public final class KernelMount extends MountLife {
         var mount = new KernelMount(dir, options, readers, descriptors);
         mount.connection = connection;
         mount.notifier.connect(mount.devices.getFirst(), connection.negotiation(), dir);
+        mount.onServed(connection.mounted(), mount::isConnected);
         return mount;
     }
 
@@ -182,6 +183,14 @@ public final class KernelMount extends MountLife {
         return connection;
     }
 
+    /**
+     * The file with which another process aborts the {@link #connection}. It is missing without
+     * fusectl, and once the connection or this process has ended.
+     */
+    public Path abortFile() {
+        return control().abortFile();
+    }
+
     /** Whether an inherited connection still exists. It may be called before {@link #start}. */
     public boolean isConnected() {
         return notifier.isConnected();
@@ -199,7 +208,6 @@ public final class KernelMount extends MountLife {
     public void detachInherited() {
         if (connection instanceof KernelConnection inherited && isConnected()) {
             onMounted();
-            onServed(inherited.mounted());
             if (inherited.mounted().type().equals(Mounting.BLOCK_TYPE)) {
                 abort(); // Nobody would reply to DESTROY.
             }
@@ -219,10 +227,10 @@ public final class KernelMount extends MountLife {
         watch(requests::interruptKilled);
         watch(() -> requests.retries.sweep(SystemCall::hasLeft));
         if (connection instanceof KernelConnection known) {
-            onServed(known.mounted());
+            onServed(known.mounted(), this::isConnected);
             notifier.onMounted(known.mounted());
             Mounting.setReadAhead(known.mounted(), options.readAheadKb());
-            var limit = new BackgroundLimit(known.mounted());
+            var limit = new BackgroundLimit(control());
             watch(() -> limit.allowFor(requests.stalled()));
         }
         // Last, because the readers shut everything down at once if the mount has already ended.
@@ -357,7 +365,6 @@ public final class KernelMount extends MountLife {
     /** Returns false while a notification is still in progress. */
     @CanIgnoreReturnValue
     private boolean endThreads() {
-
         watch.shutdown();
         waiters.shutdown();
         return notifier.end();

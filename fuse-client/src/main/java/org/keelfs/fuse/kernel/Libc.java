@@ -11,6 +11,7 @@ import org.keelfs.base.Errno;
 /** Functions of the C library that the adapter calls, with plain addresses. Stateless. */
 final class Libc {
     static final int O_RDWR = 2;
+    static final int O_PATH = 0x200000;
     static final int O_CLOEXEC = 0x80000;
 
     static final int MNT_DETACH = 2;

@@ -5,6 +5,7 @@ import java.time.Duration;
 import java.util.Objects;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.fuse.FuseMount;
 import org.slf4j.Logger;
@@ -24,8 +25,11 @@ public abstract class MountLife implements FuseMount {
     private final CountDownLatch end = new CountDownLatch(1);
     private volatile boolean mounted;
 
-    /** The mount's entry in mountinfo, through which even a detached mount can be aborted. */
+    /** The mount's entry in mountinfo. */
     private volatile MountPoint.@Nullable Mounted connection;
+
+    /** Aborts even a detached mount. Stays open until the process ends. */
+    private volatile @Nullable ControlFiles control;
 
     /**
      * @param dir as {@link MountPoint#checked} returns it
@@ -43,9 +47,18 @@ public abstract class MountLife implements FuseMount {
      * Records that requests are now being served.
      *
      * @param entry the mount's entry in mountinfo, if there is one
+     * @param isAlive whether the connection still exists
      */
-    protected final void onServed(MountPoint.@Nullable Mounted entry) {
+    protected final void onServed(MountPoint.@Nullable Mounted entry, BooleanSupplier isAlive) {
+        if (entry != null && control == null) {
+            control = new ControlFiles(entry, isAlive);
+        }
         connection = entry;
+    }
+
+    /** Only for a mount with an entry in mountinfo, after {@link #onServed}. */
+    final ControlFiles control() {
+        return Objects.requireNonNull(control);
     }
 
     /** Records that no more requests will arrive. */
@@ -96,9 +109,8 @@ public abstract class MountLife implements FuseMount {
 
     @Override
     public final void abort() {
-        MountPoint.Mounted known = connection;
-        if (mounted && known != null) {
-            Mounting.abort(dir, known);
+        if (mounted && control instanceof ControlFiles files) {
+            files.abort(dir);
         }
     }
 

@@ -135,7 +135,9 @@ public final class MountPoint {
     public static void abort(Path dir) {
         Mounted mounted = mountedOn(dir);
         if (mounted != null && mounted.type().startsWith("fuse")) {
-            Mounting.abort(dir, mounted);
+            try (var files = new ControlFiles(mounted, () -> mounted.equals(mountedOn(dir)))) {
+                files.abort(dir);
+            }
         }
     }
 
@@ -144,7 +146,7 @@ public final class MountPoint {
      * provides no information.
      */
     public static boolean exists(Mounted mounted) {
-        return Files.exists(Mounting.abortFile(mounted));
+        return Files.exists(ControlFiles.directoryOf(mounted));
     }
 
     private static Path real(Path dir) {
@@ -233,7 +235,7 @@ public final class MountPoint {
     public static void removeDead(Path dir) {
         Mounted mounted = mountedOn(dir);
         while (mounted != null && mounted.type().startsWith("fuse")) {
-            Mounting.abort(dir, mounted);
+            abort(dir);
             Mounting.unmount(dir, true);
             mounted = mountedOn(dir);
         }

@@ -23,10 +23,6 @@ final class Mounting {
     private static final String TYPE = "fuse.keelfs";
     static final String BLOCK_TYPE = "fuseblk.keelfs";
 
-    /** MINORBITS of linux/kdev_t.h. */
-    private static final int MINOR_BITS = 20;
-
-    private static final Path CONNECTIONS = Path.of("/sys/fs/fuse/connections");
     private static final Path FUSE_CONF = Path.of("/etc/fuse.conf");
     private static final int FUSERMOUNT_WAIT_S = 30;
 
@@ -273,39 +269,6 @@ final class Mounting {
                     e.getMessage(),
                     kilobytes,
                     file);
-        }
-    }
-
-    /**
-     * Returns the fusectl file that aborts the connection of a mount. As root, mounts fusectl if
-     * necessary.
-     */
-    static Path abortFile(MountPoint.Mounted mounted) {
-        String[] numbers = mounted.device().split(":", 2);
-        Path connection =
-                CONNECTIONS.resolve(
-                        Long.toString(
-                                Long.parseLong(numbers[0]) << MINOR_BITS
-                                        | Long.parseLong(numbers[1])));
-        if (!Files.exists(connection) && isRoot()) {
-            int _ = Libc.CALLS.mount("fusectl", CONNECTIONS.toString(), "fusectl", 0, "");
-        }
-        return connection.resolve("abort");
-    }
-
-    /** Aborts the connection of a mount. Problems are logged. */
-    static void abort(Path dir, MountPoint.Mounted mounted) {
-        Path abort = abortFile(mounted);
-        try {
-            Files.writeString(abort, "1");
-            LOG.info("aborted the connection of {}", dir);
-        } catch (IOException e) {
-            LOG.error(
-                    "cannot abort the connection of {}; as root: mount -t fusectl none {}; echo 1 > {}",
-                    dir,
-                    CONNECTIONS,
-                    abort,
-                    e);
         }
     }
 }

@@ -5,7 +5,6 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.Objects;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.ForwardingFileSystem;
 import org.keelfs.fuse.kernel.KernelMount;
@@ -37,7 +36,7 @@ final class DeadlockedMount {
                     }
                 });
         String messages = System.getenv("KEELFS_SUPERVISOR").split(" ", -1)[2];
-        Path abort = Objects.requireNonNull(mount.connection()).abortFile();
+        Path abort = mount.abortFile();
         Files.writeString(Path.of("/proc/self/fd", messages), "abort " + abort + "\0");
         boolean _ = mount.awaitEnd(Duration.ofMinutes(5));
     }

@@ -11,6 +11,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -352,6 +353,27 @@ class KernelAdapterTest extends AdapterContract {
         } finally {
             process.descendants().forEach(ProcessHandle::destroyForcibly);
             MountPoint.removeDead(where);
+            MountPrograms.clean(where);
+        }
+    }
+
+    /** Linux gives the number of an ended connection to the next mount. */
+    @Test
+    void aLateAbortSparesTheNextMount() throws Exception {
+        Path where = Files.createTempDirectory("keelfs-mount").toRealPath();
+        try {
+            Path abortFile;
+            try (KernelMount ended = KernelMount.prepare(where, OPTIONS)) {
+                ended.start(fileSystem);
+                abortFile = ended.abortFile();
+                assertTrue(Files.exists(abortFile));
+            }
+            try (KernelMount next = KernelMount.prepare(where, OPTIONS)) {
+                next.start(fileSystem);
+                assertThrows(NoSuchFileException.class, () -> Files.writeString(abortFile, "1"));
+                assertTrue(MountPoint.isAlive(where));
+            }
+        } finally {
             MountPrograms.clean(where);
         }
     }
