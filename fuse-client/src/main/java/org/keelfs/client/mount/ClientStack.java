@@ -45,6 +45,7 @@ import org.keelfs.client.names.EncryptedFileSystem;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.client.pack.ChunkMapComparison;
 import org.keelfs.client.pack.Packer;
+import org.keelfs.client.pack.Repacker;
 import org.keelfs.client.permissions.CheckedFileSystem;
 import org.keelfs.client.permissions.ReadOnlySnapshots;
 import org.keelfs.client.quorum.ChunkIo;
@@ -214,7 +215,7 @@ public final class ClientStack implements AutoCloseable {
         this.meters =
                 MountMetrics.of(
                         transport.statistics(), data.statistics(), io.rounds(), nodes, activity);
-        this.vfs = newVfs(names, adapter);
+        this.vfs = newVfs(names, io, adapter);
         this.checked = new CheckedFileSystem(vfs, session);
         this.blockParts = newBlockParts(io);
         this.sessionParts =
@@ -244,7 +245,7 @@ public final class ClientStack implements AutoCloseable {
                 () -> !adapter.hearsSync().getAsBoolean() && config.storesAtClose(false));
     }
 
-    private Vfs newVfs(NamespaceWriter names, AdapterParts adapter) {
+    private Vfs newVfs(NamespaceWriter names, ChunkIo io, AdapterParts adapter) {
         ExecutorService notifier = Executors.newSingleThreadExecutor(daemon("keelfs-invalidate"));
         closers.addLast(notifier::shutdownNow);
         var options =
@@ -252,7 +253,8 @@ public final class ClientStack implements AutoCloseable {
                         config.atimePolicy(),
                         () -> config.storesAtClose(adapter.hearsSync().getAsBoolean()),
                         adapter.jobs(),
-                        adapter.record());
+                        adapter.record(),
+                        new Repacker(io, keeper.keys(), new SessionPacks(session), blocking));
         return new Vfs(
                 session,
                 leases,

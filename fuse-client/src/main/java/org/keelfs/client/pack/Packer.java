@@ -207,7 +207,7 @@ public final class Packer implements AutoCloseable {
 
     /**
      * Packs a chunk in its place. No byte, time or size of the file changes. This client must not
-     * write the file.
+     * write the file meanwhile.
      */
     public PackResult pack(
             Call call, InodeId inode, long index, PackOptions options, PackImage image) {

@@ -26,6 +26,7 @@ import org.keelfs.client.kernel.TruncateBarrier;
 import org.keelfs.client.lease.KernelCache;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.client.namespace.NamespaceWriter;
+import org.keelfs.client.pack.TruncatedChunks;
 import org.keelfs.client.quota.MountQuotas;
 import org.keelfs.client.quota.Reservation;
 import org.keelfs.lease.LeaseMode;
@@ -69,6 +70,7 @@ final class AttributeOperations {
     private final LockOperations locks;
     private final FreeSpace freeSpace;
     private final KernelCache kernel;
+    private final TruncatedChunks truncated;
     private final int chunkBytes;
     final TruncateBarrier truncationCount;
 
@@ -79,7 +81,9 @@ final class AttributeOperations {
             LockOperations locks,
             FreeSpace freeSpace,
             KernelCache kernel,
+            TruncatedChunks truncated,
             int chunkBytes) {
+        this.truncated = truncated;
         this.freeSpace = freeSpace;
         this.locks = locks;
         this.kernel = kernel;
@@ -222,13 +226,29 @@ final class AttributeOperations {
                 resized = reader.overlay(known);
             } else {
                 call.beforeWait(WaitRank.SERVER);
+                boolean cutsChunk = size < file.size() && size % chunkBytes != 0;
                 resize(state, size);
                 resized = apply(call, state, change, reservation.needsServer());
+                if (cutsChunk) {
+                    dropPackedRest(call, state.inode, size / chunkBytes);
+                }
             }
             file.wasTruncated = true;
             state.errors.onResized(errorsBefore);
             reservation.use();
             return resized;
+        }
+    }
+
+    /** A failure does not fail the call, because the server has already truncated the file. */
+    private void dropPackedRest(Call call, InodeId inode, long index) {
+        try {
+            truncated.dropRest(call, inode, index, () -> data.flush(inode));
+        } catch (FsException e) {
+            LOG.warn(
+                    "{}: its pack keeps the truncated data until the next `keelfs pack run`: {}",
+                    inode,
+                    e.getMessage());
         }
     }
 

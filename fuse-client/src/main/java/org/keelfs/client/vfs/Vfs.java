@@ -172,7 +172,14 @@ public final class Vfs implements FileSystem {
         var freeSpace = new FreeSpace(data::isWaitingForSpace, meta::statfsAsync);
         this.attributes =
                 new AttributeOperations(
-                        parts, clock, writeBacks, locks, freeSpace, kernel, chunkBytes);
+                        parts,
+                        clock,
+                        writeBacks,
+                        locks,
+                        freeSpace,
+                        kernel,
+                        options.truncated(),
+                        chunkBytes);
         CoveredNames covered = writer.names();
         this.directories =
                 new DirectoryOperations(

@@ -3,6 +3,7 @@ package org.keelfs.client.vfs;
 import java.util.function.BooleanSupplier;
 import org.keelfs.client.api.AtimePolicy;
 import org.keelfs.client.job.Jobs;
+import org.keelfs.client.pack.TruncatedChunks;
 import org.keelfs.client.restart.MountRecord;
 
 /**
@@ -11,6 +12,11 @@ import org.keelfs.client.restart.MountRecord;
  * @param syncClose whether close(2) writes back a modified file
  * @param jobs identifies the job of each caller, and whether it is stopped
  * @param record keeps what a successor of this process needs to know
+ * @param truncated is told of each chunk that a truncation has shortened
  */
 public record VfsOptions(
-        AtimePolicy atimePolicy, BooleanSupplier syncClose, Jobs jobs, MountRecord record) {}
+        AtimePolicy atimePolicy,
+        BooleanSupplier syncClose,
+        Jobs jobs,
+        MountRecord record,
+        TruncatedChunks truncated) {}

@@ -69,7 +69,12 @@ final class OneMount implements AutoCloseable {
                         cache,
                         data,
                         Clock.SYSTEM,
-                        new VfsOptions(AtimePolicy.ALL, () -> false, Jobs.none(), MountRecord.NONE),
+                        new VfsOptions(
+                                AtimePolicy.ALL,
+                                () -> false,
+                                Jobs.none(),
+                                MountRecord.NONE,
+                                (_, _, _, _) -> {}),
                         server.threads,
                         kernel);
     }

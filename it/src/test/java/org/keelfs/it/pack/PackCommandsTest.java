@@ -114,13 +114,19 @@ final class PackCommandsTest {
     }
 
     @Test
-    void aRunDropsTheDataThatATruncationHasCutOff() {
+    void aTruncationDropsTheRestOfAPack() {
         run(
                 """
                 head -c 2M /dev/urandom >long; k put long cut/file --parity xor
-                truncate -s 5000 $RUN/mnt/cut/file; sync $RUN/mnt/cut/file
-                k pack run cut --parity xor >said; has '^1 chunk packed.* 8.0 KiB of data'
-                k get cut/file - | cmp - <(head -c 5000 long)
+                k put long cut/punched --parity xor; cp $RUN/mnt/cut/file $RUN/mnt/cut/copy
+                truncate -s 1M $RUN/mnt/cut/file; k pack status cut/file >said; has '^ *1.0 MiB'
+                truncate -s 5000 $RUN/mnt/cut/file; k pack status cut/file >said; has '^ *8.0 KiB'
+                k pack run cut/file --parity xor >said; has '^0 chunks packed'
+                truncate -s 8192 $RUN/mnt/cut/file; sync $RUN/mnt/cut/file
+                k get cut/file - | cmp - <(head -c 5000 long; head -c 3192 /dev/zero)
+                cmp long $RUN/mnt/cut/copy
+                fallocate -p -o 8192 -l 2M $RUN/mnt/cut/punched
+                k pack run cut/punched --parity xor >said; has '^1 chunk packed.* 8.0 KiB of data'
                 """);
     }
 
