@@ -57,7 +57,7 @@ scene() {
 
 systemd_init() { # ROOT JAVA_HOME FSTAB CACHES
     set -e
-    modprobe -d /run -a fuse autofs4 overlay
+    modprobe -d /run -a fuse autofs4 overlay loop
     mkdir /run/checkout
     mount -t hostfs -o "ro,$1" none /run/checkout
     for each in etc usr; do

@@ -34,7 +34,7 @@ expires() {
 
 unmounts_and_keeps_the_trigger() {
     write "$1" unmounted
-    has "$1" 'autofs fuse.keelfs'
+    has "$1" "autofs $2"
     umount "$1"
     is_idle "$1" autofs
 
@@ -65,12 +65,12 @@ recovers_from_a_crash() {
 # mount(8) runs outside the automounter here: first on the bare trigger, as "mount -a" may, and then on a dead mount.
 replaces_a_dead_mount() {
     mount "$1"
-    has "$1" 'autofs fuse.keelfs'
+    has "$1" "autofs $2"
     write "$1" replaced
     sync "$1/file"
     kill_mount "$1"
     mount "$1"
-    has "$1" 'autofs fuse.keelfs'
+    has "$1" "autofs $2"
     reads "$1" replaced
     kill "$(daemon_of "$1")"
     await is_idle "$1" autofs
@@ -88,7 +88,8 @@ fails_without_a_retry() {
 
 start_automount() {
     printf '%s\n' '/mnt/home /etc/auto.home --timeout=5 --negative-timeout=1' '/- /etc/auto.direct --timeout=0' >/etc/auto.master
-    printf '%s\n' 'down -fstype=keelfs,operation_timeout=3s :main' '* -fstype=keelfs :main:/home/&' >/etc/auto.home
+    printf '%s\n' 'down -fstype=keelfs,operation_timeout=3s :main' 'sync -fstype=keelfs,syncfs :main' \
+        '* -fstype=keelfs :main:/home/&' >/etc/auto.home
     echo '/mnt/direct -fstype=keelfs :main' >/etc/auto.direct
     systemctl start autofs
     await has /mnt/direct autofs

@@ -66,7 +66,7 @@ start_keelfs() {
     await grep -q '^running' servers.log
 }
 
-# install_chart IMAGE_ARCHIVE: the image gets two tags, so that an upgrade has something to change. It has a
+# install_chart IMAGE_ARCHIVE SYNCFS: the image gets two tags, so that an upgrade has something to change. It has a
 # shell, so it also stands in for the image of the example.
 install_chart() {
     local node image
@@ -76,7 +76,7 @@ install_chart() {
         on "$node" ctr --namespace k8s.io images tag "$image" docker.io/library/{keelfs:old,keelfs:new,busybox:1.37}
     done
     keelfs csi secret --volume main | kubectl apply --filename -
-    helm install keelfs "$CHART" --set image=keelfs:old,sidecars.enabled=false
+    helm install keelfs "$CHART" --set image=keelfs:old,sidecars.enabled=false --set "mount.options={syncfs=$2}"
     await_rollout
     await test -S "/proc/$(controller_socket | cut -d / -f 6-)"
 }

@@ -74,10 +74,10 @@ final class LoopDevice implements AutoCloseable {
                         .putInt(CONFIG_FLAGS_AT, LO_FLAGS_AUTOCLEAR);
         for (int attempt = 1; ; attempt++) {
             String device =
-                    "/dev/loop"
-                            + checked(
+                    deviceFile(
+                            checked(
                                     Libc.CALLS.ioctl(control, LOOP_CTL_GET_FREE, 0),
-                                    "no free device");
+                                    "no free device"));
             int result = Libc.CALLS.ioctl(open(device), LOOP_CONFIGURE, Libc.address(config));
             Reference.reachabilityFence(config);
             if (result == 0 || !Libc.isErrno(Errno.EBUSY) || attempt == ATTEMPTS_MAX) {
@@ -85,6 +85,21 @@ final class LoopDevice implements AutoCloseable {
                 return Path.of(device);
             }
         }
+    }
+
+    /** The /dev of a container has only the devices that existed at its start. */
+    private static String deviceFile(int index) throws IOException {
+        String device = "/dev/loop" + index;
+        if (!Files.exists(Path.of(device))) {
+            String[] numbers =
+                    Files.readString(Path.of("/sys/block/loop" + index, "dev"))
+                            .strip()
+                            .split(":", 2);
+            var mknod =
+                    new ProcessBuilder("mknod", "-m", "600", device, "b", numbers[0], numbers[1]);
+            var _ = mknod.start().onExit().join(); // The open reports a failure.
+        }
+        return device;
     }
 
     private int open(String path) throws IOException {

@@ -9,11 +9,12 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.Shell;
 import org.keelfs.it.cluster.Tags;
@@ -45,17 +46,22 @@ final class KubernetesTest {
     /** The path of a Unix socket has at most 107 bytes, which {@link #directory} may exceed. */
     @TempDir Path shortDirectory;
 
-    /** One test has all scenes, because each continues with the pods of the previous one. */
-    @Test
+    /**
+     * One test has all scenes, because each continues with the pods of the previous one. The nodes
+     * are containers, so only the option gives them sync mode.
+     */
+    @ParameterizedTest(name = "syncfs={0}")
+    @CsvSource({"auto, fuse.keelfs", "on, fuseblk.keelfs"})
     @DisabledIfSystemProperty(named = "keelfs.without.kubernetes", matches = "true")
-    void podsShareAClaimThroughRestartsAndAnUpgrade() throws Exception {
+    void podsShareAClaimThroughRestartsAndAnUpgrade(String syncfs, String type) throws Exception {
         String image = run(ROOT.resolve("scripts/package").toString(), "oci").orThrow().strip();
         Process cluster = startCluster();
         try {
             awaitReady(cluster);
             scene("chart_is_valid");
             scene("start_keelfs");
-            scene("install_chart '" + image + "'");
+            scene("install_chart '" + image + "' " + syncfs);
+            scene("prints ^" + type + " on node1 findmnt -no FSTYPE $MOUNT_POINT");
             String id = provisionFillAndExpand();
             scene("restart_node_drivers");
             scene("crash_mounts");

@@ -47,6 +47,8 @@ final class AutomountTest {
                 """
                 boot 'main /mnt/data keelfs _netdev,x-systemd.automount 0 0
                 main /mnt/idle keelfs _netdev,x-systemd.automount,x-systemd.idle-timeout=5s 0 0
+                main /mnt/rest keelfs _netdev,x-systemd.automount,x-systemd.idle-timeout=5s,syncfs 0 0
+                main /mnt/sync keelfs _netdev,x-systemd.automount,syncfs 0 0
                 main /mnt/down keelfs _netdev,x-systemd.automount,operation_timeout=3s 0 0'
                 scene start_automount
                 client 'mkdir -p /mnt/direct/home/alice'
@@ -54,9 +56,15 @@ final class AutomountTest {
                 scene expires /mnt/home/alice ''
 
                 scene expires /mnt/idle autofs
-                scene unmounts_and_keeps_the_trigger /mnt/data
-                scene replaces_a_dead_mount /mnt/data
+                scene unmounts_and_keeps_the_trigger /mnt/data fuse.keelfs
+                scene replaces_a_dead_mount /mnt/data fuse.keelfs
                 scene outlives_its_terminal /mnt/plain
+
+                # The guest's kernel is too old to get sync mode without the option.
+                scene expires /mnt/rest autofs
+                scene expires /mnt/home/sync ''
+                scene unmounts_and_keeps_the_trigger /mnt/sync fuseblk.keelfs
+                scene replaces_a_dead_mount /mnt/sync fuseblk.keelfs
 
                 pause_metadata_server
                 scene fails_without_a_retry /mnt/down autofs

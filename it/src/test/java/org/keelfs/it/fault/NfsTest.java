@@ -178,12 +178,13 @@ final class NfsTest {
             }
             """;
 
+    /** The other tests export a mount in sync mode, where the kernel allows that. */
     @Test
-    void writersAndLocksOutliveAReboot() {
+    void writersAndLocksOutliveARebootFromCloseMode() {
         run(
                 WRITERS
                         + """
-                versions='3 4'; start_gateway one $D/mnt3 "$export"; start_writers
+                versions='3 4'; remount3 -o syncfs=false; start_gateway one $D/mnt3 "$export"; start_writers
                 signal KILL mount3; stop_gateway; remount3; start_gateway one $D/mnt3 true
                 go_on; end_writers
                 """);

@@ -153,6 +153,19 @@ init=$(pgrep -P $container); kill -9 $init; await "[ ! -e /proc/$init ]"
 """);
     }
 
+    /** As in a privileged container, for which the kernel has just added a loop device. */
+    @Test
+    void aMissingDeviceFileDoesNotCostSyncMode() {
+        hosts.run(
+"""
+remount3; end TERM mount3; mkdir own dev; unshare --mount bash -ec 'mount -t tmpfs tmpfs dev
+  cp -a /dev/{null,random,urandom,fuse,loop-control,fd} dev; mount --bind dev /dev
+  $KEELFS mount main own --config $D/conf/mount3.yaml -o syncfs,state_dir=$PWD/state >said 2>&1 &
+  until grep " $PWD/own " /proc/mounts >mounted; do kill -0 $!; sleep 0.1; done; umount -i own; wait $!' || { cat said; false; }
+grep fuseblk.keelfs mounted; remount3
+""");
+    }
+
     /** Other bytes stay unsent for 20 s. */
     @Test
     void aRewrittenFileIsStoredSoonAfterItsClose() {

@@ -29,7 +29,7 @@ import org.keelfs.wire.proto.SnapshotProto.SnapshotValue;
 /** Programs on a mount use packed files, and compare them with twins on the local disk. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(value = 300, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-@Tag(Tags.EXTENDED)
+@Tag(Tags.COMMANDS)
 final class PackedFileTest {
     private static final Duration SHELL = Duration.ofSeconds(120);
     private static final PackOptions LZ4 = PackHost.options("4+2", true, false);
