@@ -145,8 +145,8 @@ final class ClusterJoin implements Callable<Integer> {
     }
 
     private void checkServerOptions() {
-        if (!metadata && (host != null || port != null)) {
-            throw new CliException(ExitCode.USAGE, "--host and --port need --metadata");
+        if (!metadata && options.disks.isEmpty() && (host != null || port != null)) {
+            throw new CliException(ExitCode.USAGE, "--host and --port need --metadata or --node");
         }
         if (port != null && (port < 1 || port > NewServer.PORT_MAX)) {
             throw new CliException(ExitCode.USAGE, "ports are 1 to " + NewServer.PORT_MAX);

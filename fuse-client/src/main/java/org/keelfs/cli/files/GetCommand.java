@@ -20,6 +20,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.EnumSet;
 import java.util.Set;
 import java.util.concurrent.Callable;
+import java.util.regex.Pattern;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Printable;
 import org.keelfs.cli.output.CliException;
@@ -44,6 +45,9 @@ import picocli.CommandLine.Parameters;
                         + " atomically once it is complete, and keeps the owner, mode and ACL of"
                         + " a file that it replaces.")
 public final class GetCommand implements Callable<Integer> {
+    private static final Pattern DESCRIPTOR =
+            Pattern.compile("/dev/std(out|err)|/(dev|proc/self)/fd/\\d+");
+
     @Mixin VolumeSession.Options options = new VolumeSession.Options();
 
     @Parameters(index = "0", paramLabel = "NAME", description = VolumePath.HELP + ".")
@@ -116,9 +120,11 @@ public final class GetCommand implements Callable<Integer> {
         if (Files.isDirectory(path)) {
             throw new CliException(ExitCode.USAGE, file + " is a directory");
         }
-        if (Files.exists(path) && !Files.isRegularFile(path)) {
-            // Write to /dev/null or a pipe itself, and do not replace it by a new file.
-            try (var out = FileChannel.open(path, StandardOpenOption.WRITE)) {
+        boolean isDescriptor = DESCRIPTOR.matcher(path.toString()).matches();
+        if (isDescriptor || (Files.exists(path) && !Files.isRegularFile(path))) {
+            // Write to /dev/null, a pipe or an open file itself, and do not replace it.
+            var how = isDescriptor ? StandardOpenOption.APPEND : StandardOpenOption.WRITE;
+            try (var out = FileChannel.open(path, how)) {
                 copy(session, out);
             }
             return;

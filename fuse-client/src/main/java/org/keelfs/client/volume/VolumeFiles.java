@@ -187,10 +187,15 @@ public final class VolumeFiles {
      */
     private void inheritPermissions(InodeId file, InodeId parent, List<Name> rest, String path) {
         if (rest.size() > 1
-                || !(volume.lookup(parent, rest.getFirst()) instanceof Attributes older)
-                || !older.isRegular()) {
+                || !(volume.lookup(parent, rest.getFirst()) instanceof Attributes older)) {
             return;
         }
+        // In place of a link, a file would lack the permissions of the link's target.
+        FsException.require(
+                older.isRegular(),
+                Errno.EEXIST,
+                path
+                        + " is not a regular file, and links are not followed: name the target, or remove it");
         byte[] acl = aclOf(older.inode());
         Attributes now = volume.attributes(file);
         try {

@@ -544,6 +544,17 @@ final class CommandLineTest {
     }
 
     @Test
+    void putAndGetReplaceNoLink() {
+        String copies =
+                """
+            mkdir linked; echo old >linked/file; ln -s file linked/link; echo first >$L/appended
+            echo new | $K put $D - linked/link 2>&1 | grep -c 'links are not followed' || true
+            $K get $D linked/file /dev/stdout >>$L/appended; readlink linked/link; cat $L/appended
+            """;
+        assertEquals("1\nfile\nfirst\nold\n", withKeelfs(copies));
+    }
+
+    @Test
     void putAndGetKeepThePermissionsOfTheFileThatTheyReplace() {
         String copies =
                 """
