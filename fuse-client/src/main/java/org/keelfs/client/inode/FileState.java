@@ -52,8 +52,7 @@ public final class FileState implements AutoCloseable {
     /** Whether fsync(2) was called on the file. It may be a journal, whose removal must commit. */
     public volatile boolean wasSynced;
 
-    /** The {@link System#nanoTime} at which the file's lease was last given up entirely. */
-    public volatile long returnedNs = System.nanoTime();
+    public final Absences absences = new Absences();
 
     private final FileStates states;
     private final MountRecord record;

@@ -68,9 +68,6 @@ public final class Handles {
         /** Whether a read has failed because the file has lost data. */
         public volatile boolean wasReadRefused;
 
-        /** Whether a descriptor was closed, so that perhaps only a mapping is left. */
-        public volatile boolean wasClosed;
-
         public FileHandle(InodeId inode, Job job, int flags, boolean cached, int errorsSeen) {
             this.job = job;
             this.inode = inode;

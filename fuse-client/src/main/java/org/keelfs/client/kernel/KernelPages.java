@@ -7,6 +7,7 @@ import java.util.concurrent.locks.StampedLock;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.client.api.Call;
+import org.keelfs.client.lease.PageGate;
 
 /**
  * Prevents a file's pages in the kernel's page cache from undoing writes that bypass the cache.
@@ -33,6 +34,8 @@ public final class KernelPages {
      * page cache.
      */
     private final StampedLock lock = new StampedLock();
+
+    public final PageGate gate = new PageGate();
 
     private final AtomicLong fills = new AtomicLong();
 

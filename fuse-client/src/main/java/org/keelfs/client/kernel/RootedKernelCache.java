@@ -33,6 +33,11 @@ public record RootedKernelCache(KernelCache kernel, UnaryOperator<InodeId> nodei
     }
 
     @Override
+    public boolean isDroppingPages(InodeId inode) {
+        return kernel.isDroppingPages(out(inode));
+    }
+
+    @Override
     public boolean invalidateAttributes(InodeId inode) {
         return kernel.invalidateAttributes(out(inode));
     }

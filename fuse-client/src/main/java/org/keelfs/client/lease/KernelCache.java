@@ -44,6 +44,11 @@ public interface KernelCache {
      */
     default void dropName(InodeId directory, Name name) {}
 
+    /** Returns whether {@link #invalidateData} is running for a file. Never waits. */
+    default boolean isDroppingPages(InodeId inode) {
+        return false;
+    }
+
     /**
      * Returns whether directory entries cannot expire because a system call has locked the
      * directory and is waiting for its attributes. Never waits.

@@ -4,21 +4,17 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.InodeId;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Makes the kernel drop the caches that a lease covered: steps 2 and 3 of a recall (DESIGN, "A
  * lease recall").
  */
 final class KernelInvalidation {
-    private static final Logger LOG = LoggerFactory.getLogger(KernelInvalidation.class);
-
     /**
-     * Time limit for repeated invalidations. An invalidation must be repeated if the kernel reads a
-     * page during it. Each takes about 0.1 ms, so one soon falls between two reads.
+     * An invalidation must be repeated if the kernel reads a page during it. After so many, the
+     * {@link PageGate} holds the reads back.
      */
-    private static final long ROUNDS_NS = 2_000_000_000L;
+    private static final int ROUNDS_MAX = 3;
 
     /** Delay before an invalidation is retried for an inode that the kernel does not know yet. */
     private static final long AGAIN_NS = 1_000_000;
@@ -29,13 +25,16 @@ final class KernelInvalidation {
      * Invalidates what the kernel has cached of an inode. Files of which it caches nothing, such as
      * those with a contended lease ({@link Leases#kernelMayKeepNs}), are skipped. Invalidating them
      * would do harm, because the kernel would ignore the size in the next GETATTR reply and use a
-     * stale size for lseek(2), appends and reads.
+     * stale size for lseek(2), appends and reads. After pages were dropped, the lease is closed.
+     *
+     * @param number the {@link LeaseHolder#returnNumber}
      */
     static void run(
             KernelCache kernel,
             RecallTarget target,
             InodeId inode,
             LeaseEntry entry,
+            long number,
             LeaseMode keep) {
         long servedBefore = entry.ioWhileRecalled();
         boolean besideWriters = target.fillsOnlyUnderWrite(inode);
@@ -60,15 +59,19 @@ final class KernelInvalidation {
         entry.kernelMayKeep = false;
         // The kernel always keeps something of a directory.
         long served = kept || target.mayBeDirectory(inode) ? -1 : servedBefore;
-        long beganNs = System.nanoTime();
-        for (long now = entry.ioWhileRecalled(); now != served; now = entry.ioWhileRecalled()) {
-            if (System.nanoTime() - beganNs > ROUNDS_NS) {
-                // read(2) drops the remaining pages when it sees the file's new time
-                // (AUTO_INVAL_DATA). Mapped pages may stay longer.
-                LOG.warn("{}: the kernel read pages all the time during a recall", inode);
+        for (int rounds = 0; !entry.closeIfIoIs(number, served); rounds++) {
+            if (rounds >= ROUNDS_MAX && target.gateOf(inode) instanceof PageGate gate) {
+                gate.dropAll(
+                        range ->
+                                drop(
+                                        entry,
+                                        () ->
+                                                kernel.invalidateData(
+                                                        inode, range.offset(), range.length())),
+                        () -> entry.refuseUses(number));
                 return;
             }
-            served = now;
+            served = entry.ioWhileRecalled();
             drop(entry, () -> kernel.invalidateData(inode, 0, 0));
         }
     }

@@ -341,15 +341,32 @@ final class LeaseEntry implements AutoCloseable {
      */
     boolean closeAndAwaitUsers(long number) {
         try (LeaseEntry _ = lock()) {
-            if (!holder.isReturnPending(number)) {
-                return false;
-            }
-            holder.beginClosing();
-            publish();
+            refuseUses(number);
             while (!holder.isIdle() && holder.isReturnPending(number)) {
                 changed.awaitUninterruptibly();
             }
             return holder.isReturnPending(number);
+        }
+    }
+
+    /** Refuses new uses of the lease, unless this return is over. */
+    void refuseUses(long number) {
+        try (LeaseEntry _ = lock()) {
+            if (holder.isReturnPending(number)) {
+                holder.beginClosing();
+                publish();
+            }
+        }
+    }
+
+    /** Closes the lease unless {@link #ioWhileRecalled} differs, and returns whether it did. */
+    boolean closeIfIoIs(long number, long expected) {
+        try (LeaseEntry _ = lock()) {
+            if (holder.ioWhileRecalled() != expected) {
+                return false;
+            }
+            refuseUses(number);
+            return true;
         }
     }
 

@@ -228,7 +228,7 @@ public final class LeaseReturns {
         }
         LeaseMode keep = target.modeToKeep(inode, entry.holder.keep());
         if (held.covers(LeaseMode.READ)) {
-            KernelInvalidation.run(kernel, target, inode, entry, keep);
+            KernelInvalidation.run(kernel, target, inode, entry, number, keep);
         }
         // A later lease may be recalled by now, and has a task of its own.
         if (!entry.closeAndAwaitUsers(number)) {

@@ -1,6 +1,7 @@
 package org.keelfs.client.lease;
 
 import java.util.Collection;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.InodeId;
 import org.keelfs.wire.proto.MetadataProto.ReturnLeaseRequest;
@@ -19,6 +20,9 @@ public interface RecallTarget {
      * A fill that began while this was true counts too.
      */
     boolean fillsOnlyUnderWrite(InodeId inode);
+
+    /** The gate that fills of the file's pages pass, or null if the file is not in use. */
+    @Nullable PageGate gateOf(InodeId inode);
 
     /** Whether the inode is a directory, or may be one. */
     boolean mayBeDirectory(InodeId inode);

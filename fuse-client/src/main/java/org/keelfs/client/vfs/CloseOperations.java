@@ -66,7 +66,6 @@ final class CloseOperations {
         if (open == null || !open.isWritable()) {
             return;
         }
-        open.wasClosed = true;
         if (waits.getAsBoolean()) {
             call.beforeWait(WaitRank.SERVER);
             data.flush(inode);
@@ -93,10 +92,8 @@ final class CloseOperations {
      * Whether a mapped page must be stored before the reply to its write-back. A mapping outlives
      * its descriptor, and munmap(2) writes its pages back without another close(2).
      */
-    boolean storesPagesOf(long handle) {
-        return handles.file(handle) instanceof FileHandle open
-                && open.wasClosed
-                && waits.getAsBoolean();
+    boolean storesPages() {
+        return waits.getAsBoolean();
     }
 
     /**

@@ -99,8 +99,8 @@ final class DirectoryLocks {
             DirectoryWatch watch = watchOf(open);
             watch.inKernel.onOpened(handle, thread);
             boolean lists = (flags & OpenFlags.NON_BLOCKING) != 0;
-            boolean wasEager = watch.attention == Attention.CHANGES_AND_OPENS;
-            attend(watch, lists && !wasEager ? Attention.CHANGES : Attention.CHANGES_AND_OPENS);
+            boolean wasEager = watch.attention == Attention.ALL;
+            attend(watch, lists && !wasEager ? Attention.USES : Attention.ALL);
         }
     }
 
@@ -116,18 +116,17 @@ final class DirectoryLocks {
                 : null;
     }
 
-    /** A listing or an fsync(2) explains why a directory is open, so that calls need not look. */
-    synchronized void onUsed(long handle, boolean isListed) {
+    /** A listing explains why the C library has opened a directory, so that one look is enough. */
+    synchronized void onListed(long handle) {
         if (find(handle) instanceof DirectoryWatch watch
                 && watch.inKernel.handleCount() == 1
-                && watch.attention != Attention.NEXT_CHANGE) {
-            boolean mayBeLocked = isListed && watch.attention == Attention.CHANGES_AND_OPENS;
-            attend(watch, mayBeLocked ? Attention.NEXT_CHANGE : Attention.NONE);
+                && watch.attention == Attention.USES) {
+            attend(watch, Attention.NEXT_USE);
         }
     }
 
     private synchronized void attend(DirectoryWatch watch, Attention attention) {
-        watch.attention = watch.isLocker ? Attention.CHANGES_AND_OPENS : attention;
+        watch.attention = watch.isLocker ? Attention.ALL : attention;
         if (watch.attention == Attention.NONE || !isWatched(watch)) {
             attended.remove(watch);
         } else if (attended.addIfAbsent(watch) && attended.size() > ATTENDED_MAX) {
@@ -178,29 +177,47 @@ final class DirectoryLocks {
 
     private void onLocked(DirectoryWatch watch) {
         watch.isLocker = true;
-        attend(watch, Attention.CHANGES_AND_OPENS);
+        attend(watch, Attention.ALL);
     }
 
     // ---- looking for locks ----
 
     /**
-     * Makes sure that the cluster has granted the directory locks that the caller relies on.
+     * Makes sure that the cluster has granted the directory locks that a change relies on.
      *
      * @throws FsException EIO if another host has one of them
      */
-    void require(Call asked, boolean isChange) {
-        if (attended.isEmpty()) {
-            return;
+    void requireForChange(Call call) {
+        boolean _ = requireAll(call, true);
+    }
+
+    /**
+     * Like {@link #requireForChange}, for an open. The kernel has resolved its path before the
+     * cluster granted a new lock, so the name may be another file's by now. ESTALE makes it look
+     * the path up again.
+     */
+    void requireForOpen(Call call, boolean isFile) {
+        if (!attended.isEmpty()
+                && requireAll(jobs.identify(call), isFile)
+                && kernel.repeatsAfterStale(call.pid())) {
+            throw new FsException(Errno.ESTALE, "the path is older than the lock of a directory");
         }
-        Call call = isChange ? asked : jobs.identify(asked);
+    }
+
+    /** Returns whether this is the job's first call under one of its locks. */
+    private boolean requireAll(Call call, boolean isUse) {
+        boolean isNew = false;
         for (DirectoryWatch watch : attended) {
-            if ((isChange || watch.attention == Attention.CHANGES_AND_OPENS)
-                    && watch.held != Type.EXCLUSIVE
-                    && call.job().isWithin(watch.job)
-                    && watch.inKernel.isDue()) {
-                require(call, watch);
+            if ((isUse || watch.attention == Attention.ALL) && call.job().isWithin(watch.job)) {
+                Type before = watch.held;
+                if (before != Type.EXCLUSIVE && watch.inKernel.isDue()) {
+                    require(call, watch);
+                }
+                isNew |= watch.isNewlyHeld || (watch.held != before && watch.held != Type.UNLOCK);
+                watch.isNewlyHeld = false;
             }
         }
+        return isNew;
     }
 
     private void require(Call call, DirectoryWatch watch) {
@@ -211,7 +228,7 @@ final class DirectoryLocks {
             CompletableFuture<Boolean> mayGoOn = settleLater(watch);
             parts.leases().deadlines().awaitEnd(mayGoOn, "the lock of a directory");
             FsException.require(mayGoOn.join(), Errno.EIO, "another host has locked a directory");
-        } else if (watch.attention == Attention.NEXT_CHANGE) {
+        } else if (watch.attention == Attention.NEXT_USE) {
             attend(watch, Attention.NONE);
         }
     }
@@ -290,17 +307,16 @@ final class DirectoryLocks {
             return true;
         }
         long beganNs = System.nanoTime();
-        boolean hasWaited = false;
         while (!locks.tryFlock(call, watch.directory, watch.handle, type)) {
             if (mayHaveReadStale(watch) || System.nanoTime() - beganNs > WAIT_NS) {
                 return refuse(watch);
             }
-            hasWaited = true;
             Poll.pause(PAUSE);
         }
-        if (hasWaited && mayHaveReadStale(watch)) {
+        if (mayHaveReadStale(watch)) {
             return refuse(watch);
         }
+        watch.isNewlyHeld = true;
         watch.held = type;
         return true;
     }
@@ -341,8 +357,18 @@ final class DirectoryLocks {
                 .anyMatch(
                         open ->
                                 parts.states().ifPresent(open.inode) instanceof FileState state
-                                        && state.returnedNs - sinceNs > 0
-                                        && mayBeOf(watch.job, open));
+                                        && state.absences.hasReturnedSince(sinceNs)
+                                        && mayBeOf(watch.job, open)
+                                        && state.absences.hasChangedSince(
+                                                sinceNs, versionOf(watch, open)));
+    }
+
+    private @Nullable Long versionOf(DirectoryWatch watch, FileHandle open) {
+        try {
+            return parts.reader().attributes(callOf(watch), open.inode).version();
+        } catch (FsException _) {
+            return null;
+        }
     }
 
     private boolean mayBeOf(Job job, FileHandle open) {

@@ -17,9 +17,15 @@ final class DirectoryWatch {
     /** The calls of the job before which the mount looks for a lock. */
     enum Attention {
         NONE,
-        NEXT_CHANGE,
-        CHANGES,
-        CHANGES_AND_OPENS
+
+        /** The next change, or the next open of a file. */
+        NEXT_USE,
+
+        /** All changes, and all opens of files. */
+        USES,
+
+        /** Opens of directories too. */
+        ALL
     }
 
     final Job job;
@@ -35,6 +41,9 @@ final class DirectoryWatch {
 
     /** The mount's own handle for the lock, because it cannot tell which of the job's has it. */
     volatile long handle = Handles.NONE;
+
+    /** Whether the job has made no call since the cluster granted its lock. */
+    volatile boolean isNewlyHeld;
 
     volatile Type held = Type.UNLOCK;
 

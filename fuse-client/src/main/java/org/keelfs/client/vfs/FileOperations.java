@@ -138,6 +138,9 @@ final class FileOperations {
         }
         notePage(inode);
         FileState state = states.ifPresent(inode);
+        if (state != null) {
+            state.pages.gate.pass(call, offset, target.remaining());
+        }
         boolean besideWriters = state != null && state.handles.beginFillBesideWriters();
         try {
             return readIntoPageCache(call, inode, handle, offset, target);
@@ -366,6 +369,9 @@ final class FileOperations {
      * taken care of its pages and the file's capabilities.
      */
     private long writeCached(Call call, Write write) {
+        if (!write.fromPageCache && states.ifPresent(write.inode) instanceof FileState state) {
+            state.pages.gate.pass(call, write.offset, write.source.remaining());
+        }
         try (InodeUse use = useLease(call, write, LeaseOptions.NONE);
                 Reservation quota = reserveQuota(call, use, write)) {
             long at = writeUnderLease(call, write, quota);

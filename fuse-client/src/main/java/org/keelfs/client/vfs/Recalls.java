@@ -16,6 +16,7 @@ import org.keelfs.client.inode.OpenFilePins;
 import org.keelfs.client.inode.OwnedFile;
 import org.keelfs.client.inode.WriteBacks;
 import org.keelfs.client.kernel.KernelNames;
+import org.keelfs.client.lease.PageGate;
 import org.keelfs.client.lease.RecallTarget;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.lease.LeaseMode;
@@ -98,6 +99,11 @@ final class Recalls implements RecallTarget {
     }
 
     @Override
+    public @Nullable PageGate gateOf(InodeId inode) {
+        return states.ifPresent(inode) instanceof FileState state ? state.pages.gate : null;
+    }
+
+    @Override
     public boolean mayBeDirectory(InodeId inode) {
         CachedInode known = cache.inode(inode);
         return known == null || known.attributes().isDirectory();
@@ -146,9 +152,6 @@ final class Recalls implements RecallTarget {
             direct.beforeReturn(inode);
         }
         if (keep == LeaseMode.NONE) {
-            if (states.ifPresent(inode) instanceof FileState state) {
-                state.returnedNs = System.nanoTime();
-            }
             // This must precede the return, because another mount may change directory entries
             // right after it.
             kernelNames.takeBack(inode);
@@ -160,6 +163,9 @@ final class Recalls implements RecallTarget {
             data.settle(inode, request.getGeneration(), last.attributes().version());
         }
 
+        if (keep == LeaseMode.NONE && states.ifPresent(inode) instanceof FileState state) {
+            state.absences.onReturn(last == null || doubt ? null : last.attributes().version());
+        }
         boolean trimmed = disown(inode, held);
         request.setTrimmed(trimmed && !doubt);
         empty(inode, keep);

@@ -223,7 +223,7 @@ public final class Vfs implements FileSystem {
 
     private DirectoryLocks newDirectoryLocks(VfsParts parts) {
         var made = new DirectoryLocks(parts, handles, jobs, locks, openPins, closes, kernel);
-        jobs.beforeChange(call -> made.require(call, true));
+        jobs.beforeChange(made::requireForChange);
         return made;
     }
 
@@ -665,6 +665,7 @@ public final class Vfs implements FileSystem {
         if (handles.ofResentRequest() instanceof Opened earlier) {
             return earlier;
         }
+        directoryLocks.requireForOpen(call, true);
         try {
             return opens.open(opening(call, flags), in(inode), flags);
         } catch (FsException e) {
@@ -679,7 +680,6 @@ public final class Vfs implements FileSystem {
         if ((flags & OpenFlags.TRUNCATE) != 0) {
             return jobs.admit(call);
         }
-        directoryLocks.require(call, false);
         return OpenFlags.writes(flags) ? jobs.identify(call) : call;
     }
 
@@ -733,7 +733,9 @@ public final class Vfs implements FileSystem {
         if (!append && headroom > 0 && headroom < source.remaining()) {
             source.limit(source.position() + (int) headroom);
         }
-        boolean stores = fromPageCache && closes.storesPagesOf(handle);
+        // An invalidation writes back one page at a time, and no application waits for that.
+        boolean stores =
+                fromPageCache && closes.storesPages() && !kernel.isDroppingPages(in(inode));
         if (stores) {
             call.beforeWait(WaitRank.SERVER);
         }
@@ -802,7 +804,9 @@ public final class Vfs implements FileSystem {
     @Override
     public void fsync(Call call, InodeId inode, long handle, boolean dataOnly) {
         locks.check(handle);
-        files.fsync(jobs.identify(call), in(inode), handle, dataOnly);
+        Call known = jobs.identify(call);
+        directoryLocks.requireForChange(known); // No other request shows a store into a mapping.
+        files.fsync(known, in(inode), handle, dataOnly);
     }
 
     @Override
@@ -857,7 +861,7 @@ public final class Vfs implements FileSystem {
         if (handles.ofResentRequest() instanceof Opened earlier) {
             return earlier;
         }
-        directoryLocks.require(call, false);
+        directoryLocks.requireForOpen(call, false);
         Opened opened = directories.open(jobs.identify(call), in(inode));
         directoryLocks.onOpened(opened.handle(), call.pid(), flags);
         return opened;
@@ -871,7 +875,7 @@ public final class Vfs implements FileSystem {
             long position,
             boolean plus,
             DirectorySink sink) {
-        directoryLocks.onUsed(handle, true);
+        directoryLocks.onListed(handle);
         directories.read(call, in(inode), handle, position, plus, sink);
         accessTimes.onRead(call, in(inode), handle);
     }
@@ -885,7 +889,6 @@ public final class Vfs implements FileSystem {
 
     @Override
     public void fsyncDirectory(Call call, InodeId inode, long handle, boolean dataOnly) {
-        directoryLocks.onUsed(handle, false);
         files.fsync(jobs.identify(call), in(inode), handle, dataOnly);
     }
 }

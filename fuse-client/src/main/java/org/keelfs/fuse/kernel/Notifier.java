@@ -4,6 +4,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.Collection;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
@@ -77,6 +78,10 @@ final class Notifier implements KernelCache {
     private final BlockingCalls threads;
     private final ExecutorService nameThreads;
     private final Requests requests;
+
+    /** The number of running invalidations of each file's pages. */
+    private final Map<InodeId, Integer> dropping = new ConcurrentHashMap<>();
+
     private final Semaphore refreshes = new Semaphore(REFRESHES_MAX);
 
     /**
@@ -141,7 +146,17 @@ final class Notifier implements KernelCache {
     public boolean invalidateData(InodeId inode, long offset, long length) {
         long bytes = length == 0 ? ALL_PAGES : length;
         Supplier<Integer> sending = () -> sendInode(buffers.get(), inode, offset, bytes);
-        return isKnown(inode, run(() -> threads.start(sending)));
+        dropping.merge(inode, 1, Integer::sum);
+        try {
+            return isKnown(inode, run(() -> threads.start(sending)));
+        } finally {
+            dropping.computeIfPresent(inode, (_, count) -> count == 1 ? null : count - 1);
+        }
+    }
+
+    @Override
+    public boolean isDroppingPages(InodeId inode) {
+        return dropping.containsKey(inode);
     }
 
     /**

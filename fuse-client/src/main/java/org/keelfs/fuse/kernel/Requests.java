@@ -52,6 +52,9 @@ final class Requests {
      */
     private static final long EXIT_NS = 30_000_000_000L;
 
+    /** How long a killed process waits for its close(2). */
+    private static final long CLOSE_NS = 2_000_000_000L;
+
     /** A read or write is considered stalled after this time. */
     private static final long STALLED_NS = 1_000_000_000;
 
@@ -193,6 +196,8 @@ final class Requests {
 
     final StaleRetries retries = new StaleRetries(SystemCall::of);
 
+    private volatile long closeGivenUpNs = System.nanoTime() - CLOSE_NS;
+
     private final long[] early = new long[EARLY_MAX];
     private int earlyNext;
 
@@ -237,8 +242,8 @@ final class Requests {
     }
 
     private void onSignal(Ticket ticket) {
-        if (ticket.mayWaitForEver || Processes.isBeingKilled(ticket.pid)) {
-            ticket.interrupt();
+        if (ticket.mayWaitForEver || (!isSpared(ticket) && Processes.isBeingKilled(ticket.pid))) {
+            giveUp(ticket);
             return;
         }
         signalled.add(ticket);
@@ -253,8 +258,8 @@ final class Requests {
         for (Ticket ticket : waiting.values()) {
             Long interruptedNs = ticket.interruptedNs;
             if (interruptedNs == null) {
-                if (ticket.isOrphaned(nowNs)) {
-                    ticket.interrupt();
+                if (!isSpared(ticket) && ticket.isOrphaned(nowNs)) {
+                    giveUp(ticket);
                 }
             } else if (nowNs - interruptedNs > ABANDON_NS
                     && !ticket.answered
@@ -266,11 +271,30 @@ final class Requests {
             }
         }
         for (Ticket ticket : signalled) {
-            if (Processes.isBeingKilled(ticket.pid)) {
-                ticket.interrupt();
+            if (!isSpared(ticket) && Processes.isBeingKilled(ticket.pid)) {
+                giveUp(ticket);
                 signalled.remove(ticket);
             }
         }
+    }
+
+    /**
+     * Whether a killed process still waits for this request. In close mode, its close(2) is the
+     * last chance to store a file before a sync(2). Once one has taken too long, its other files do
+     * not wait.
+     */
+    private boolean isSpared(Ticket ticket) {
+        long nowNs = System.nanoTime();
+        return ticket.opcode == Opcode.FLUSH
+                && nowNs - ticket.sinceNs < CLOSE_NS
+                && nowNs - closeGivenUpNs > CLOSE_NS;
+    }
+
+    private void giveUp(Ticket ticket) {
+        if (ticket.opcode == Opcode.FLUSH) {
+            closeGivenUpNs = System.nanoTime();
+        }
+        ticket.interrupt();
     }
 
     private synchronized void rememberEarly(long unique) {

@@ -3,6 +3,7 @@ package org.keelfs.client.lease;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotNull;
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import org.junit.jupiter.api.Test;
@@ -75,7 +76,8 @@ final class KernelInvalidationTest {
         try (LeaseEntry _ = entry.lock()) {
             assertTrue(entry.holder.onRecall(1, keep));
         }
-        KernelInvalidation.run(kernel, new OpenFile(), FILE, entry, keep);
+        KernelInvalidation.run(
+                kernel, new OpenFile(), FILE, entry, entry.holder.returnNumber(), keep);
     }
 
     @Test
@@ -84,6 +86,7 @@ final class KernelInvalidationTest {
         recall(LeaseMode.NONE);
         assertEquals(1, kernel.rounds);
         assertFalse(kernel.page);
+        assertNull(entry.tryUse(LeaseMode.READ, true), "a page can be filled after the last round");
     }
 
     @Test
@@ -138,7 +141,13 @@ final class KernelInvalidationTest {
         long beganNs = System.nanoTime();
         entry.awaitEndOfTimeSlice(null);
         assertTrue(System.nanoTime() - beganNs >= 20_000_000);
-        KernelInvalidation.run(kernel, new NothingKept(), FILE, entry, LeaseMode.NONE);
+        KernelInvalidation.run(
+                kernel,
+                new NothingKept(),
+                FILE,
+                entry,
+                entry.holder.returnNumber(),
+                LeaseMode.NONE);
         assertEquals(0, kernel.rounds);
     }
 }

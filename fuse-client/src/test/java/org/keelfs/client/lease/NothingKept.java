@@ -1,6 +1,7 @@
 package org.keelfs.client.lease;
 
 import java.util.Collection;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.InodeId;
 import org.keelfs.wire.proto.MetadataProto.ReturnLeaseRequest;
@@ -25,6 +26,11 @@ public class NothingKept implements RecallTarget {
 
     @Override
     public void onDropped(InodeId inode) {}
+
+    @Override
+    public @Nullable PageGate gateOf(InodeId inode) {
+        return null;
+    }
 
     @Override
     public boolean mayBeDirectory(InodeId inode) {

@@ -109,6 +109,37 @@ remount3; is $(tr -cd x <$A/f | wc -c) $((3 << 20))
     }
 
     @Test
+    void aKilledWriterStoresItsFileWithoutSync() {
+        hosts.run(
+"""
+remount3 -o syncfs=false; echo old >$C/f
+exits 137 perl -e 'open F, ">", $ARGV[0]; syswrite F, "new"; kill "KILL", $$' $C/f
+remount3; is "$(<$A/f)" new
+""");
+    }
+
+    /** The mapper faults its pages in again as fast as a recall drops them. */
+    @Test
+    void aBusyMappingDoesNotUndoTheWritesOfAnotherHost() {
+        hosts.run(
+"""
+for mode in on off; do
+  remount3 -o syncfs=$mode; rm -f stop ready; truncate -s 4M $C/$mode
+  python3 - $C/$mode <<'END' & mapper=$!
+import mmap, os, sys
+with open(sys.argv[1], 'r+b') as file: pages = mmap.mmap(file.fileno(), 0)
+open('ready', 'w').close()
+while not os.path.exists('stop'):
+    for at in range(0, len(pages), 4096): pages[at] = 1
+END
+  await '[ -e ready ]'
+  for i in {1..12}; do printf W | dd of=$A/$mode bs=1 seek=$((i * 300000 | 1)) conv=notrunc,fsync status=none; sleep 0.2; done
+  touch stop; wait $mapper; is $(tr -cd W <$A/$mode | wc -c) 12
+done
+""");
+    }
+
+    @Test
     void onlyAPlainUnmountWaitsThroughAnOutage() {
         hosts.run(
                 UMOUNT

@@ -123,6 +123,50 @@ final class DirectoryLockScenesTest {
         }
     }
 
+    /** The other host has unlocked before the second job's first request. */
+    @Scene("programs=0")
+    void anOpenFileStopsAJobOnlyIfAnotherHostHasChangedIt(Simulation run) {
+        prepare(run);
+        try (Descriptor counter = second.open("db/log")) {
+            try (var _ = lock(second, Type.EXCLUSIVE)) {
+                assertEquals("0", first.text("db/log"));
+                counter.write(0, new byte[] {'1'}, true);
+            }
+            VirtualTime.sleep(2 * S);
+            try (var _ = lock(second, Type.EXCLUSIVE)) {
+                byte[] next = {(byte) (counter.read(0, 1)[0] + 1)};
+                try (var _ = lock(first, Type.EXCLUSIVE)) {
+                    first.write("db/log", 0, next);
+                }
+                VirtualTime.sleep(100 * MS);
+                assertRefused(() -> counter.write(0, next, true));
+            }
+        }
+    }
+
+    @Scene("programs=0")
+    void aWaitingOpenGetsTheFileThatTheHolderHasRenamedIntoPlace(Simulation run) {
+        prepare(run);
+        OpenDirectory held = lock(first, Type.EXCLUSIVE);
+        first.append("db/new", "1");
+        try (var _ = second.open("db/log")) {
+            MountShell waiter = MountShell.on(run, 2);
+            try (var _ = lock(waiter, Type.EXCLUSIVE);
+                    var _ =
+                            new BackgroundLoop(
+                                    100 * MS,
+                                    () -> {
+                                        if (held.flock() != null) {
+                                            VirtualTime.sleep(300 * MS);
+                                            first.rename("db/new", "db/log");
+                                            held.close();
+                                        }
+                                    })) {
+                assertEquals("1", waiter.text("db/log"));
+            }
+        }
+    }
+
     @Scene("programs=0")
     void anUnreachableHolderLosesTheLockAndIsStopped(Simulation run) {
         prepare(run);

@@ -8,9 +8,11 @@ import static org.keelfs.client.api.FileLock.Type.EXCLUSIVE;
 import static org.keelfs.client.api.FileLock.Type.SHARED;
 import static org.keelfs.client.api.FileLock.Type.UNLOCK;
 import static org.keelfs.it.system.host.VirtualTime.S;
+import static org.keelfs.it.system.host.VirtualTime.US;
 import static org.keelfs.it.system.kernel.KernelModel.PAGE_BYTES;
 
 import java.util.Arrays;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Tag;
 import org.keelfs.base.Errno;
 import org.keelfs.client.api.OpenFlags;
@@ -70,6 +72,31 @@ final class MappedPageScenesTest {
                     Errno.EIO, assertThrows(FailedCall.class, () -> file.fsync(false)).errno());
         }
         assertEquals('b', b.read(INDEX)[0]);
+    }
+
+    @Scene("programs=0")
+    void busyMappersDoNotUndoTheWritesOfAnotherHost(Simulation run) {
+        int pages = 16;
+        try (Descriptor file = create(run)) {
+            file.truncate((long) pages * PAGE_BYTES);
+            var next = new AtomicInteger();
+            Runnable store =
+                    () ->
+                            file.store(
+                                    (long) (next.getAndIncrement() % pages) * PAGE_BYTES,
+                                    page -> page[0] = 'a');
+            try (var _ = new BackgroundLoop(10 * US, store);
+                    var _ = new BackgroundLoop(10 * US, store)) {
+                for (int i = 0; i < pages; i++) {
+                    b.write(INDEX, (long) i * PAGE_BYTES + 1, new byte[] {'b'});
+                }
+            }
+            file.fsync(false);
+        }
+        byte[] all = b.read(INDEX);
+        for (int i = 0; i < pages; i++) {
+            assertEquals('b', all[i * PAGE_BYTES + 1], "page " + i);
+        }
     }
 
     @Scene("programs=0")

@@ -64,8 +64,8 @@ record MountShell(UserProcess process) {
 
     /** Opens a file for reading and writing, and creates it if it does not exist. */
     Descriptor open(String path) {
-        return process.resolve(path) instanceof InodeId file
-                ? process.open(file, OpenFlags.READ_WRITE)
+        return exists(path)
+                ? process.open(parent(path), name(path), OpenFlags.READ_WRITE)
                 : process.create(parent(path), name(path), OpenFlags.READ_WRITE);
     }
 
@@ -99,7 +99,7 @@ record MountShell(UserProcess process) {
     }
 
     byte[] read(String path, long offset, int length) {
-        try (Descriptor file = process.open(inode(path), OpenFlags.READ_ONLY)) {
+        try (Descriptor file = process.open(parent(path), name(path), OpenFlags.READ_ONLY)) {
             var bytes = ByteBuffer.allocate(length);
             for (int at = 0; at < length; at += MIB) {
                 bytes.put(file.read(offset + at, Math.min(MIB, length - at)));

@@ -325,10 +325,13 @@ public final class UserProcess {
     /** Opens a directory without reading it. */
     public OpenDirectory openDirectory(InodeId directory) {
         long handle =
-                ask(
-                        directory,
-                        "opendir",
-                        (files, call) -> files.openDirectory(call, directory, 0).handle());
+                repeatingIfStale(
+                        () ->
+                                ask(
+                                        directory,
+                                        "opendir",
+                                        (files, call) ->
+                                                files.openDirectory(call, directory, 0).handle()));
         var open = new OpenDirectory(this, kernel, directory, handle);
         kernel.openDirectories.add(open);
         return open;
