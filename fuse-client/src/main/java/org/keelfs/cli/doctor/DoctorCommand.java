@@ -15,6 +15,7 @@ import org.keelfs.cli.doctor.Diagnostic.Result;
 import org.keelfs.cli.host.ConfigFiles;
 import org.keelfs.cli.host.InstallPaths;
 import org.keelfs.cli.host.LoginFiles;
+import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.host.SecretInput;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
@@ -105,9 +106,7 @@ public final class DoctorCommand implements Callable<Integer> {
             probes.add(HostChecks.space("client", HostChecks.existingAncestor(paths.data()), 0));
         }
         roles.forEach((name, role) -> read(name, role, paths.config(name)));
-        if (dir == null) {
-            probes.addAll(HostChecks.syncModes());
-        }
+        probes.addAll(HostChecks.syncModes(dir == null ? Path.of("/") : MountTable.pointAt(dir)));
         for (Path disk : disks) {
             probes.add(HostChecks.newDisk(disk.toAbsolutePath()));
         }

@@ -68,10 +68,11 @@ final class HostChecks {
                 : Diagnostic.ok("kernel", linux);
     }
 
-    /** Starts to ask each mount when it stores its changes. */
-    static List<TimedProbe<Diagnostic>> syncModes() throws IOException {
+    /** Starts to ask each mount below a directory when it stores its changes. */
+    static List<TimedProbe<Diagnostic>> syncModes(Path below) throws IOException {
         var probes = new ArrayList<TimedProbe<Diagnostic>>();
-        for (Path point : MountTable.points()) {
+        for (Path point :
+                MountTable.points().stream().filter(each -> each.startsWith(below)).toList()) {
             String check = "sync " + Printable.of(point.toString());
             probes.add(
                     new TimedProbe<>(

@@ -85,7 +85,9 @@ public final class AdminOptions {
 
     /** Reads the administrator's settings. Throws {@link CliException} if this host has none. */
     public AdminConfig load() {
-        if (!isGiven() && Files.notExists(paths().admin())) {
+        if (config == null
+                && Files.notExists(paths().admin())
+                && (dir == null || Files.isDirectory(paths().admin().getParent()))) {
             throw new CliException(
                     ExitCode.USAGE,
                     "there is no "

@@ -83,6 +83,11 @@ public final class ImportCommand implements Callable<Integer> {
             throw new CliException(
                     ExitCode.USAGE, "name a directory or a tar file, or pipe a tar stream in");
         }
+        if (force && rollsBack) {
+            throw new CliException(
+                    ExitCode.USAGE,
+                    "--force keeps the changes of the copy, and --rollback discards them: choose one");
+        }
         requireTargetInVolume();
         Path path = Path.of(source);
         boolean isDirectory = !isInput && Files.isDirectory(path);

@@ -238,11 +238,11 @@ public record MountConfig(
      */
     String describeSyncMode(String obstacle) {
         if (obstacle.isEmpty()) {
-            return "stores all changes at sync(2) and umount(2)"
+            return "is in sync mode, and stores all changes at sync(2) and umount(2)"
                     + (storesAtClose(true) ? ", and each file at close(2)" : "");
         }
         return (storesAtClose(false)
-                        ? "stores each file at close(2)"
+                        ? "is in close mode, and stores each file at close(2)"
                         : "stores nothing at sync(2) or close(2), as sync_close=false asks")
                 + "; sync(2) does not reach it, because "
                 + obstacle;

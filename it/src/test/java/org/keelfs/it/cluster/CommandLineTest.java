@@ -544,6 +544,13 @@ final class CommandLineTest {
     }
 
     @Test
+    void anImportCannotBothKeepAndDiscardChanges() {
+        String both =
+                "$K import $D --force --rollback </dev/null 2>&1 | grep -c 'choose one' || true";
+        assertEquals("1\n", withKeelfs(both));
+    }
+
+    @Test
     void putAndGetReplaceNoLink() {
         String copies =
                 """

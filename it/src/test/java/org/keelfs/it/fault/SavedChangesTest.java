@@ -82,7 +82,7 @@ remount3; for how in command syncfs remount umount; do same $A/$how; done; cmp e
                         +
 """
 remount3 -o syncfs=false; is $(findmnt -no FSTYPE $D/mnt3) fuse.keelfs
-{ $KEELFS doctor || true; } >said; says "$D/mnt3 .*stores each file at close.*syncfs=false"
+{ admin doctor || true; } >said; says "$D/mnt3 .*close mode, and stores each file at close.*syncfs=false"
 fill $C/tree; signal STOP mount3; same $A/tree; signal CONT mount3
 for last in 'chmod 600 f' 'setfattr -n user.a f' 'mv f g' 'rm f' 'mkfifo g' 'flock g true' ': >f'; do
   remount3 -o syncfs=false; rm -rf $A/new; mkdir $C/new; echo >$C/new/f
