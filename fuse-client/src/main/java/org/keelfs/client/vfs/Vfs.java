@@ -170,16 +170,7 @@ public final class Vfs implements FileSystem {
                 new AccessTimes(access, clock, options.atimePolicy(), handles, reader, writeBacks);
         this.locks = new LockOperations(fileLocks, parts, writeBacks, kernel);
         var freeSpace = new FreeSpace(data::isWaitingForSpace, meta::statfsAsync);
-        this.attributes =
-                new AttributeOperations(
-                        parts,
-                        clock,
-                        writeBacks,
-                        locks,
-                        freeSpace,
-                        kernel,
-                        options.truncated(),
-                        chunkBytes);
+        this.attributes = attributeOperations(parts, clock, freeSpace, options, chunkBytes);
         CoveredNames covered = writer.names();
         this.directories =
                 new DirectoryOperations(
@@ -214,6 +205,19 @@ public final class Vfs implements FileSystem {
                 new CommandSender(session, writer, leases, leaseReturns, cache, states::onLost);
         this.directoryLocks = newDirectoryLocks(parts);
         this.resumption = newResumption(parts, fileLocks.events(), session::execute);
+    }
+
+    private AttributeOperations attributeOperations(
+            VfsParts parts, Clock clock, FreeSpace freeSpace, VfsOptions options, int chunkBytes) {
+        return new AttributeOperations(
+                parts,
+                clock,
+                writeBacks,
+                locks,
+                freeSpace,
+                kernel,
+                options.truncated(),
+                chunkBytes);
     }
 
     private OpenOperations openOperations(VfsParts parts) {

@@ -170,11 +170,14 @@ final class UpDownTest {
     void upStartsAMountThatWasStillBeingStopped() {
         var before = pids();
         cluster.pause("mount2");
-        cluster.shell("umount -l '" + cluster.mount(2) + "'", SHELL).orThrow();
+        // In sync mode, umount(2) returns only when the paused process has replied.
+        Background umount = cluster.inBackground("umount -cil '" + cluster.mount(2) + "'", SHELL);
+        Cluster.await(SHELL, "the unmount", () -> !cluster.mounted().contains(cluster.mount(2)));
         cluster.signal("mount2", "TERM");
         Background up = cluster.upInBackground();
         cluster.shell("sleep 3", SHELL).orThrow(); // Until then up sees a running mount.
         cluster.resume("mount2");
+        umount.join(SHELL).orThrow();
         up.join(SHELL).orThrow();
         assertNotEquals(before.get("mount2"), pids().get("mount2"));
         assertEquals(List.of(cluster.mount(1), cluster.mount(2)), cluster.mounted());
