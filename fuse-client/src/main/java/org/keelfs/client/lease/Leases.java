@@ -261,8 +261,15 @@ public final class Leases {
                 if (held != null) {
                     return held;
                 }
+                // The server would queue a request behind a recall of the expired lease, which
+                // waits for the kernel's page. The next renewal makes the lease usable again.
+                boolean isExpired =
+                        kernelIo.getAsBoolean()
+                                && !isInTime()
+                                && entry.holder.mode().covers(needed.get());
                 // The server may not know an inode yet that this mount created.
-                if (entry.acquiring
+                if (isExpired
+                        || entry.acquiring
                         || entry.holder.isReturning()
                         || entry.holder.isGrantPending()) {
                     entry.awaitChange(deadlines.leftNs(deadlineNs), POLL_INTERVAL_NS, inode);

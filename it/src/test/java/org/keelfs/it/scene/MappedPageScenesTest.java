@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.keelfs.client.api.FileLock.Type.EXCLUSIVE;
 import static org.keelfs.client.api.FileLock.Type.SHARED;
 import static org.keelfs.client.api.FileLock.Type.UNLOCK;
+import static org.keelfs.it.system.host.VirtualTime.MS;
 import static org.keelfs.it.system.host.VirtualTime.S;
 import static org.keelfs.it.system.host.VirtualTime.US;
 import static org.keelfs.it.system.kernel.KernelModel.PAGE_BYTES;
@@ -97,6 +98,25 @@ final class MappedPageScenesTest {
         for (int i = 0; i < pages; i++) {
             assertEquals('b', all[i * PAGE_BYTES + 1], "page " + i);
         }
+    }
+
+    /** The lease expires during the outage, and its recall arrives before the next renewal. */
+    @Scene("programs=0")
+    void aFaultUnderAnExpiredLeaseDoesNotHoldUpItsRecall(Simulation run) {
+        try (Descriptor file = create(run)) {
+            Thread reader;
+            Thread mapper;
+            try (var _ = cutOff(run)) {
+                reader = Thread.startVirtualThread(() -> b.read(INDEX));
+                VirtualTime.sleep(8_200 * MS);
+                mapper = Thread.startVirtualThread(() -> file.store(0, page -> page[0] = 'a'));
+                VirtualTime.sleep(100 * MS);
+            }
+            VirtualTime.sleep(10 * S);
+            assertFalse(reader.isAlive() || mapper.isAlive());
+            file.fsync(false);
+        }
+        assertEquals('a', b.read(INDEX)[0]);
     }
 
     @Scene("programs=0")
