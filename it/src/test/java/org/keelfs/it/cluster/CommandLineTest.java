@@ -532,7 +532,7 @@ final class CommandLineTest {
     void copiesArePrivateLikeTheOriginal() {
         String copies =
                 "echo x >$L/private; chmod 600 $L/private; $K put $D $L/private private;"
-                        + " $K get $D private $L/back; stat -c %a private $L/back";
+                        + " $K get $D private $L/copy; stat -c %a private $L/copy";
         assertEquals("600\n600\n", withKeelfs(copies));
     }
 
