@@ -135,6 +135,7 @@ final class PackageTest {
             grep 'exported over NFS' /said
             # The UUIDs of mounts need this library.
             grep -q libblkid /proc/$(systemctl show -P MainPID keelfs-nfs)/maps
+            rpcinfo -p | grep nlockmgr; systemctl is-active rpc-statd
             keelfs nfs remove /data
             # One of two gateways runs only on request.
             mkdir /data/part; touch /data/part/inner
@@ -142,7 +143,7 @@ final class PackageTest {
             if systemctl is-active keelfs-nfs; then exit 1; fi
             systemctl start keelfs-nfs
             timeout 60 sh -c 'until nfs-ls "nfs://127.0.0.1/data/part?version=4" | grep inner; do sleep 1; done'
-            rpcinfo -p | grep nlockmgr; systemctl is-active rpc-statd
+            if nfs-ls 'nfs://127.0.0.1/data/part?version=3&mountport=20048'; then exit 1; fi
             if flock -n /data/.recovery/lock true; then exit 1; fi
             keelfs nfs remove /data/part
             # A container keeps the mount of a subdirectory, while the host mounts a snapshot there.
