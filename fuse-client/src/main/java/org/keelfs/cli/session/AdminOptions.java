@@ -87,7 +87,7 @@ public final class AdminOptions {
     public AdminConfig load() {
         if (config == null
                 && Files.notExists(paths().admin())
-                && (dir == null || Files.isDirectory(paths().admin().getParent()))) {
+                && (dir == null || Files.isDirectory(paths().conf()))) {
             throw new CliException(
                     ExitCode.USAGE,
                     "there is no "
