@@ -307,7 +307,9 @@ final class TermServices {
                 new SnapshotService(context, maker, deletions, scheduler, readers)::addTo,
                 deletions::tick,
                 scheduler::tick);
-        add(new ChangeService(log, submits.watches(), readers)::addTo, submits.watches()::tick);
+        add(
+                new ChangeService(log, maker, submits.watches(), readers)::addTo,
+                submits.watches()::tick);
         var space = new HeldSpace(context, nodes, around.disk()::isFull, readers);
         var backups = new BackupHolds(context, policy, maker, deletions, marks, epochs, space);
         add(backups::addTo, backups::tick);

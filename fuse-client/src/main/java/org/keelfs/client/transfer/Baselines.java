@@ -125,18 +125,15 @@ final class Baselines {
         }
         SnapshotValue then = snapshotOf(baseline);
         var example = new AtomicReference<@Nullable EntryPath>();
-        // Only a snapshot makes the mounts send the changes that they have buffered.
-        SnapshotValue now = tryTake();
         diff(
                 then,
-                now,
+                null,
                 change -> {
                     // A directory may differ only because of a file in it.
                     if (example.get() == null || change.type() != FileType.DIRECTORY) {
                         example.set(change.anyPath());
                     }
                 });
-        keepOnly(baseline);
         return example.get() instanceof EntryPath path ? path + " differs" : null;
     }
 

@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.util.List;
 import org.keelfs.it.system.Simulation;
 import org.keelfs.it.system.cluster.SimulatedCluster;
+import org.keelfs.it.system.kernel.Descriptor;
 
 /** What everyday commands print, and what they leave behind. */
 final class CommandScenesTest {
@@ -24,6 +25,19 @@ final class CommandScenesTest {
                     json.contains("\"usedBytes\" : 8192")
                             && json.contains("\"used\" : \"8.0 KiB\""),
                     json);
+        }
+    }
+
+    @Scene("programs=0")
+    void aDiffWithTheLiveVolumeHasTheChangesThatAMountHasBuffered(Simulation run) {
+        var shell = MountShell.on(run, 1);
+        shell.append("file", "old");
+        run.cluster().require("snapshot create before");
+
+        try (Descriptor file = shell.open("file")) {
+            file.write(0, new byte[] {'n'}, true);
+
+            assertEquals("contents   /file\n", run.cluster().require("snapshot diff before"));
         }
     }
 

@@ -19,7 +19,8 @@ import org.keelfs.wire.proto.ChangeProto.WatchRequest;
  *
  * @param readers runs the scans of snapshot layers
  */
-public record ChangeService(MetadataLog log, Watches watches, Executor readers) {
+public record ChangeService(
+        MetadataLog log, SnapshotMaker maker, Watches watches, Executor readers) {
     /** Registers the requests that this service handles. */
     public void addTo(RpcRoutes routes) {
         CallReplies.route(routes, Rpcs.WATCH, this::watch);
@@ -32,11 +33,15 @@ public record ChangeService(MetadataLog log, Watches watches, Executor readers) 
 
     /**
      * Returns one page of a diff. The log is synced first, so that the page includes all earlier
-     * changes.
+     * changes. A diff with the live volume begins with the changes that mounts have buffered.
      */
     private CompletableFuture<DiffReply> diff(RpcRequest rpc, DiffRequest request) {
         VolumeRow volume = managed(rpc, request.getVolume());
-        return log.syncRead()
+        CompletableFuture<?> stored =
+                request.getTo() == 0 && request.getAfter() == 0
+                        ? maker.storeChanges(volume.id())
+                        : CompletableFuture.completedFuture(true);
+        return stored.thenCompose(_ -> log.syncRead())
                 .thenApplyAsync(
                         _ -> log.readCommitted(tables -> DiffPage.read(tables, volume, request)),
                         readers)

@@ -164,13 +164,42 @@ public final class SnapshotMaker {
         return made;
     }
 
+    /**
+     * Makes the mounts of a volume store their changes, as the first step of {@link #create} does.
+     * Fails with BUSY until all have. A command that does not respond holds nothing up, because it
+     * has promised nothing yet.
+     */
+    CompletableFuture<?> storeChanges(int volume) {
+        requireReclaimed();
+        requireAllResponsive(session -> session.volume() == volume);
+        List<String> unsynced = new ArrayList<>();
+        return forEachWriter(
+                        volume,
+                        session ->
+                                leases.isResumable(session.id())
+                                        ? sync(session, unsynced)
+                                        : sync(session, unsynced).handle((_, _) -> true))
+                .thenRunAsync(
+                        () -> {
+                            if (!unsynced.isEmpty()) {
+                                throw new RpcException(
+                                        RpcStatus.BUSY,
+                                        unsynced.getFirst() + " has not stored all its changes");
+                            }
+                        },
+                        context.executor());
+    }
+
+    private void requireReclaimed() {
+        if (leases.isGrace()) {
+            throw new RpcException(RpcStatus.BUSY, "mounts have yet to reclaim their leases");
+        }
+    }
+
     private void requireTurn(boolean isTaken) {
-        if (leases.isGrace() || isMakingAll || isTaken) {
-            throw new RpcException(
-                    RpcStatus.BUSY,
-                    leases.isGrace()
-                            ? "mounts have yet to reclaim their leases"
-                            : "another snapshot is being made");
+        requireReclaimed();
+        if (isMakingAll || isTaken) {
+            throw new RpcException(RpcStatus.BUSY, "another snapshot is being made");
         }
     }
 
