@@ -9,9 +9,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Futures;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.config.ConfigException;
 import org.keelfs.metadata.raft.MemberChanges;
@@ -34,6 +36,8 @@ import org.keelfs.wire.proto.MetadataProto.AddMemberReply;
 import org.keelfs.wire.proto.MetadataProto.AddMemberRequest;
 import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
 import org.keelfs.wire.proto.MetadataProto.FindLeaderRequest;
+import org.keelfs.wire.proto.MetadataProto.MemberStatus;
+import org.keelfs.wire.proto.MetadataProto.MetadataMember;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -49,6 +53,9 @@ final class GroupMembership implements AutoCloseable {
 
     /** A member that has had no leader for this long asks whether it is still a member. */
     private static final long LEADERLESS_NS = 2_000_000_000L;
+
+    /** A member that has been silent for this long is asked whether it was restored. */
+    private static final long ASK_NS = 2_000_000_000L;
 
     /** A new server does not log failed calls during this initial period. */
     private static final long QUIET_NS = 10_000_000_000L;
@@ -68,6 +75,7 @@ final class GroupMembership implements AutoCloseable {
     private @Nullable MemberFile file;
     private Map<String, Long> revoked = Map.of();
     private long ledNs = System.nanoTime();
+    private long askedNs = System.nanoTime();
     private long appliedEntries;
 
     /**
@@ -139,6 +147,7 @@ final class GroupMembership implements AutoCloseable {
         file = MemberFile.read(config.dataDir());
         refuse(StartNote.revocations(config));
         if (file != null) {
+            requireNotReplaced();
             startRaft(file);
         }
         // The finder also keeps the stored member list up to date.
@@ -153,6 +162,37 @@ final class GroupMembership implements AutoCloseable {
         var _ =
                 thread.scheduleWithFixedDelay(
                         () -> step(leader), 0, STEP_MS, TimeUnit.MILLISECONDS);
+    }
+
+    private void requireNotReplaced() throws IOException {
+        try {
+            var _ =
+                    ReplacedGroup.check(
+                                    parts, MemberList.read(MemberList.fileBeside(config.cert())))
+                            .join();
+        } catch (CompletionException e) {
+            throw e.getCause() instanceof RpcException refusal ? refusal : e;
+        }
+    }
+
+    /** The restored server may have been unreachable when this one started. */
+    private void askSilentMembers(RaftMember raft) {
+        if (System.nanoTime() - askedNs < ASK_NS) {
+            return;
+        }
+        askedNs = System.nanoTime();
+        List<MetadataMember> silent =
+                raft.status().stream()
+                        .filter(each -> each.getSilentMs() * 1_000_000 > ASK_NS)
+                        .map(MemberStatus::getMember)
+                        .toList();
+        var _ =
+                ReplacedGroup.check(parts, silent)
+                        .exceptionally(
+                                refusal -> {
+                                    parts.onFatal().accept(Futures.cause(refusal));
+                                    return null;
+                                });
     }
 
     private void startRaft(MemberFile member) throws IOException {
@@ -241,6 +281,9 @@ final class GroupMembership implements AutoCloseable {
         }
         boolean stopped = raft.hasStoppedOutsideGroup();
         boolean leaderless = stopped || System.nanoTime() - ledNs > LEADERLESS_NS;
+        if (leaderless || raft.leader().equals(config.name())) {
+            askSilentMembers(raft);
+        }
         if (raft.isRemoved() || (leaderless && isLeftOut(leader, raft))) {
             store(member.at(MemberFile.Stage.REMOVED));
             LOG.info("{} was removed from the metadata servers", config.name());

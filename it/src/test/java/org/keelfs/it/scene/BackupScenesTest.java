@@ -4,11 +4,14 @@ import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.keelfs.it.system.host.VirtualTime.MS;
 import static org.keelfs.it.system.host.VirtualTime.S;
 
+import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -77,6 +80,56 @@ final class BackupScenesTest {
                     }
                 },
                 Thread::startVirtualThread);
+    }
+
+    @Scene(ONE_MOUNT + " servers=3")
+    void serversThatWereDownDuringARestoreDoNotStart(Simulation run) throws IOException {
+        SimulatedCluster cluster = run.cluster();
+        List<ServerHost> former = restoreTheFirstOfThree(run);
+        cluster.servers().getFirst().start();
+
+        for (ServerHost server : former) {
+            var refusal = assertThrows(RuntimeException.class, server::start);
+            assertTrue(refusal.toString().contains(ServerHost.REPLACED), refusal::toString);
+            server.kill();
+        }
+
+        awaitAcceptance(run);
+    }
+
+    @Scene(ONE_MOUNT + " servers=3")
+    void theFormerGroupEndsWhenItMeetsTheRestoredServer(Simulation run) throws IOException {
+        SimulatedCluster cluster = run.cluster();
+        List<ServerHost> former = restoreTheFirstOfThree(run);
+        former.forEach(ServerHost::start);
+        assertTrue(VirtualTime.await(60 * S, () -> former.contains(cluster.leader())));
+
+        cluster.servers().getFirst().start();
+
+        assertTrue(
+                VirtualTime.await(20 * S, () -> former.stream().noneMatch(ServerHost::isRunning)),
+                "two groups serve the volume");
+        awaitAcceptance(run);
+    }
+
+    /** Ends with all servers down, and returns those that know nothing of the restore. */
+    private static List<ServerHost> restoreTheFirstOfThree(Simulation run) throws IOException {
+        SimulatedCluster cluster = run.cluster();
+        Path backup = backUp(run, "backup");
+        mount(run).unmount();
+        cluster.servers().forEach(ServerHost::kill);
+        List<ServerHost> former = cluster.servers().subList(1, 3);
+        // The command retires the servers that it finds on its own host.
+        Path conf = cluster.files().directory().resolve("conf");
+        for (ServerHost each : former) {
+            Files.move(conf.resolve(each + ".yaml"), conf.resolveSibling(each + ".yaml"));
+        }
+        cluster.require("metadata restore --unencrypted --accept " + backup);
+        cluster.expectError("runs on an older copy of its database");
+        for (ServerHost each : former) {
+            Files.move(conf.resolveSibling(each + ".yaml"), conf.resolve(each + ".yaml"));
+        }
+        return former;
     }
 
     @Scene(ONE_MOUNT)
@@ -252,6 +305,10 @@ final class BackupScenesTest {
     private static void restoreExactly(Simulation run, Path backup) {
         stopMountsAndServer(run);
         restore(run, "--accept " + backup);
+        awaitAcceptance(run);
+    }
+
+    private static void awaitAcceptance(Simulation run) {
         for (int i = 0; i < 30 && run.cluster().status().getRestored(); i++) {
             VirtualTime.sleep(2 * S);
         }

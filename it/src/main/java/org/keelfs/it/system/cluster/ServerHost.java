@@ -28,6 +28,9 @@ public final class ServerHost implements ClusterMember {
     /** Part of the message with which the cluster refuses a store that it has removed. */
     public static final String REMOVED = "which was removed: move the directory away";
 
+    /** Part of the message with which a metadata server ends that a restore has replaced. */
+    public static final String REPLACED = "as a restore does with all former servers";
+
     private final VirtualHost host;
     private final Journal journal;
     private final Launcher launcher;
@@ -98,7 +101,8 @@ public final class ServerHost implements ClusterMember {
     }
 
     private void onFatal(VirtualProcess failed, Throwable failure) {
-        if (String.valueOf(failure.getMessage()).contains(REMOVED)) {
+        if (String.valueOf(failure.getMessage()).contains(REMOVED)
+                || String.valueOf(failure.getMessage()).contains(REPLACED)) {
             // The refusal is also logged as an error, which fails the run unless it is expected.
             journal.add(host + " exits: " + failure);
             isRemoved = true;
