@@ -445,6 +445,19 @@ public final class FileLocks {
         }
     }
 
+    /**
+     * Whether this mount grants the locks of an inode itself. It does not just after another mount
+     * has used them. Never waits.
+     */
+    public boolean isDelegated(InodeId inode) {
+        if (!(inodes.find(inode) instanceof LockedInode s)) {
+            return false;
+        }
+        synchronized (s) {
+            return s.delegated;
+        }
+    }
+
     /** The flock(2) lock that is held through this handle, or null. Never waits. */
     public @Nullable RangeLock flockOf(InodeId inode, long handle) {
         if (!(inodes.find(inode) instanceof LockedInode s)) {

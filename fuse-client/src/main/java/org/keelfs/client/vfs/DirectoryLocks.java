@@ -27,6 +27,7 @@ import org.keelfs.client.lease.KernelCache;
 import org.keelfs.client.restart.Fact;
 import org.keelfs.client.restart.MountRecord.Facts;
 import org.keelfs.client.vfs.DirectoryWatch.Attention;
+import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.Caller;
 import org.keelfs.model.InodeId;
 import org.slf4j.Logger;
@@ -34,9 +35,9 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Makes flock(2) on a directory exclude other hosts (docs/design/leases.md). The kernel grants that
- * lock itself, so the mount looks for it before the job's next open or change, and takes the
- * cluster's lock in the job's name. If another host has it, the job's opens and changes fail until
- * it gives up its own. Thread-safe; the monitor guards the table.
+ * lock itself, so the mount looks for it before the job's next open, change or uncached read, and
+ * takes the cluster's lock in the job's name. If another host has it, the job's opens and changes
+ * fail until it gives up its own. Thread-safe; the monitor guards the table.
  */
 final class DirectoryLocks {
     private static final Logger LOG = LoggerFactory.getLogger(DirectoryLocks.class);
@@ -204,6 +205,42 @@ final class DirectoryLocks {
         }
     }
 
+    /**
+     * Makes a read that no lease covers wait for the cluster's locks. It does not fail if another
+     * host has one, because the kernel would drop the entry of a failed lookup, and detach the
+     * mounts below it.
+     */
+    void awaitForRead(Call call, InodeId inode) {
+        if (attended.isEmpty() || parts.leases().mode(inode).covers(LeaseMode.READ)) {
+            return;
+        }
+        for (DirectoryWatch watch : attended) {
+            if (watch.attention == Attention.ALL
+                    && watch.held == Type.UNLOCK
+                    && watch.inKernel.isDue()
+                    && !locks.isLost(watch.handle)
+                    && jobs.identify(call).job().isWithin(watch.job)
+                    && watch.lacks(watch.inKernel.look(call))) {
+                boolean _ = awaitLock(call, watch);
+            }
+        }
+    }
+
+    /**
+     * Called before another host may change an inode. A job that has an unnoticed lock may have
+     * read the inode from a cache, so this is the time to look. Never waits.
+     */
+    void onUncached(InodeId inode) {
+        for (DirectoryWatch watch : attended) {
+            if (watch.held == Type.UNLOCK && parts.cache().isWithin(inode, watch.directory)) {
+                watch.uncachedNs = System.nanoTime();
+                if (watch.inKernel.isDue()) {
+                    parts.waiters().execute(() -> notice(watch));
+                }
+            }
+        }
+    }
+
     /** Returns whether this is the job's first call under one of its locks. */
     private boolean requireAll(Call call, boolean isUse) {
         boolean isNew = false;
@@ -223,14 +260,20 @@ final class DirectoryLocks {
     private void require(Call call, DirectoryWatch watch) {
         Type seen = watch.inKernel.look(call);
         if (watch.lacks(seen) || locks.isLost(watch.handle)) {
-            call.beforeWait(WaitRank.OTHER_MOUNT);
-            onLocked(watch);
-            CompletableFuture<Boolean> mayGoOn = settleLater(watch);
-            parts.leases().deadlines().awaitEnd(mayGoOn, "the lock of a directory");
-            FsException.require(mayGoOn.join(), Errno.EIO, "another host has locked a directory");
+            FsException.require(
+                    awaitLock(call, watch), Errno.EIO, "another host has locked a directory");
         } else if (watch.attention == Attention.NEXT_USE) {
             attend(watch, Attention.NONE);
         }
+    }
+
+    /** Returns false if another host prevents the lock. */
+    private boolean awaitLock(Call call, DirectoryWatch watch) {
+        call.beforeWait(WaitRank.OTHER_MOUNT);
+        onLocked(watch);
+        CompletableFuture<Boolean> mayGoOn = settleLater(watch);
+        parts.leases().deadlines().awaitEnd(mayGoOn, "the lock of a directory");
+        return mayGoOn.join();
     }
 
     /** Notices the locks and unlocks that no call has followed. Called about every second. */
@@ -245,12 +288,15 @@ final class DirectoryLocks {
         all.removeIf(watch -> watch.isLocker || beganNs - watch.beganNs < YOUNG_NS);
         Collections.rotate(all, -ticked.get());
         for (int i = 0; i < all.size() && System.nanoTime() - beganNs < TICK_NS; i++) {
-            DirectoryWatch watch = all.get(i);
             ticked.incrementAndGet();
-            if (watch.lacks(search(watch))) {
-                onLocked(watch);
-                var _ = settleLater(watch);
-            }
+            notice(all.get(i));
+        }
+    }
+
+    private void notice(DirectoryWatch watch) {
+        if (watch.lacks(search(watch))) {
+            onLocked(watch);
+            var _ = settleLater(watch);
         }
     }
 
@@ -316,6 +362,7 @@ final class DirectoryLocks {
         if (mayHaveReadStale(watch)) {
             return refuse(watch);
         }
+        watch.uncachedNs = watch.beganNs - 1;
         watch.isNewlyHeld = true;
         watch.held = type;
         return true;
@@ -348,11 +395,15 @@ final class DirectoryLocks {
     }
 
     /**
-     * Whether the other host may have changed a file that the job has read in the belief that it
-     * had the lock. Such a file was open already, because an open waits for the lock.
+     * Whether the other host may have changed what the job has read in the belief that it had the
+     * lock. That was cached or open already, because opens and other reads wait for the lock. A
+     * change in the directory counts only if another host uses the lock too.
      */
     private boolean mayHaveReadStale(DirectoryWatch watch) {
         long sinceNs = watch.inKernel.unlockedNs();
+        if (watch.uncachedNs - sinceNs > 0 && locks.isContended(watch.directory)) {
+            return true;
+        }
         return handles.readable()
                 .anyMatch(
                         open ->

@@ -45,6 +45,9 @@ final class DirectoryWatch {
     /** Whether the job has made no call since the cluster granted its lock. */
     volatile boolean isNewlyHeld;
 
+    /** When this mount last gave up what it had cached of the directory, or of something below. */
+    volatile long uncachedNs = beganNs - 1;
+
     volatile Type held = Type.UNLOCK;
 
     DirectoryWatch(Job job, InodeId directory, KernelCache kernel) {

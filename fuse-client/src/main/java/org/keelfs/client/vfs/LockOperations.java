@@ -65,6 +65,11 @@ final class LockOperations {
         return locks.isLost(handle);
     }
 
+    /** Whether another host has just used the locks of an inode on which this one has a lock. */
+    boolean isContended(InodeId inode) {
+        return !locks.isDelegated(inode);
+    }
+
     /** Releases the locks of a handle, and treats them as lost until the handle is closed. */
     void refuse(InodeId inode, long handle) {
         locks.release(inode, handle);

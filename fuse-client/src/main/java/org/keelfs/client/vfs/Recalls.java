@@ -53,6 +53,7 @@ final class Recalls implements RecallTarget {
     private final ClosedFiles closed;
     private final OpenFilePins openPins;
     private final DirectOperations direct;
+    private final DirectoryLocks directoryLocks;
 
     final LostFiles lostFiles;
     final Conflicts conflicts = new Conflicts();
@@ -62,7 +63,9 @@ final class Recalls implements RecallTarget {
             KernelNames kernelNames,
             WriteBacks writeBacks,
             OpenFilePins openPins,
-            DirectOperations direct) {
+            DirectOperations direct,
+            DirectoryLocks directoryLocks) {
+        this.directoryLocks = directoryLocks;
         this.direct = direct;
         this.writer = parts.writer();
         this.openPins = openPins;
@@ -165,6 +168,9 @@ final class Recalls implements RecallTarget {
 
         if (keep == LeaseMode.NONE && states.ifPresent(inode) instanceof FileState state) {
             state.absences.onReturn(last == null || doubt ? null : last.attributes().version());
+        }
+        if (held.covers(LeaseMode.READ) && !keep.covers(LeaseMode.READ)) {
+            directoryLocks.onUncached(inode);
         }
         boolean trimmed = disown(inode, held);
         request.setTrimmed(trimmed && !doubt);

@@ -199,11 +199,12 @@ public final class Vfs implements FileSystem {
         this.xattrs = new XattrOperations(parts);
         this.packed = new PackOperations(parts, writeBacks, this::in);
         this.permissions = new InodePermissions(parts, session, this::in, kernelNames, unlinkGrace);
-        this.recalls = new Recalls(parts, kernelNames, writeBacks, openPins, files.direct);
+        this.directoryLocks = newDirectoryLocks(parts);
+        this.recalls =
+                new Recalls(parts, kernelNames, writeBacks, openPins, files.direct, directoryLocks);
         this.leaseReturns = new LeaseReturns(session, leases, kernel, recalls);
         this.sender =
                 new CommandSender(session, writer, leases, leaseReturns, cache, states::onLost);
-        this.directoryLocks = newDirectoryLocks(parts);
         this.resumption = newResumption(parts, fileLocks.events(), session::execute);
     }
 
@@ -488,6 +489,7 @@ public final class Vfs implements FileSystem {
     @Override
     public Entry lookup(Call call, InodeId parent, Name name) {
         try {
+            directoryLocks.awaitForRead(call, in(parent));
             Entry found = names.lookup(call, in(parent), name);
             lookups.onFound(call, found.attributes().inode());
             return out(found);
@@ -592,6 +594,7 @@ public final class Vfs implements FileSystem {
             return new CachedAttributes(out(shared.attributes()), 0);
         }
 
+        directoryLocks.awaitForRead(call, in(inode));
         ahead.beforeAttributes(call, in(inode));
         Attributes now = attributes.get(call, in(inode), forSize);
         lookups.onAttributes(call, in(inode), opens.isUnnamed(now));
@@ -879,6 +882,7 @@ public final class Vfs implements FileSystem {
             long position,
             boolean plus,
             DirectorySink sink) {
+        directoryLocks.awaitForRead(call, in(inode));
         directoryLocks.onListed(handle);
         directories.read(call, in(inode), handle, position, plus, sink);
         accessTimes.onRead(call, in(inode), handle);

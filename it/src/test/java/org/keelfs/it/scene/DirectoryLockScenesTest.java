@@ -1,6 +1,8 @@
 package org.keelfs.it.scene;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.keelfs.it.system.host.VirtualTime.MS;
 import static org.keelfs.it.system.host.VirtualTime.S;
@@ -16,6 +18,8 @@ import org.keelfs.it.system.host.VirtualTime;
 import org.keelfs.it.system.kernel.Descriptor;
 import org.keelfs.it.system.kernel.FailedCall;
 import org.keelfs.it.system.kernel.OpenDirectory;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.Name;
 
 /** flock(2) on a directory, which each host's kernel grants without asking its mount. */
 @Tag(Tags.EXTENDED)
@@ -127,16 +131,17 @@ final class DirectoryLockScenesTest {
     @Scene("programs=0")
     void anOpenFileStopsAJobOnlyIfAnotherHostHasChangedIt(Simulation run) {
         prepare(run);
-        try (Descriptor counter = second.open("db/log")) {
+        first.append("log", "0");
+        try (Descriptor counter = second.open("log")) {
             try (var _ = lock(second, Type.EXCLUSIVE)) {
-                assertEquals("0", first.text("db/log"));
+                assertEquals("0", first.text("log"));
                 counter.write(0, new byte[] {'1'}, true);
             }
             VirtualTime.sleep(2 * S);
             try (var _ = lock(second, Type.EXCLUSIVE)) {
                 byte[] next = {(byte) (counter.read(0, 1)[0] + 1)};
                 try (var _ = lock(first, Type.EXCLUSIVE)) {
-                    first.write("db/log", 0, next);
+                    first.write("log", 0, next);
                 }
                 VirtualTime.sleep(100 * MS);
                 assertRefused(() -> counter.write(0, next, true));
@@ -148,8 +153,9 @@ final class DirectoryLockScenesTest {
     void aWaitingOpenGetsTheFileThatTheHolderHasRenamedIntoPlace(Simulation run) {
         prepare(run);
         OpenDirectory held = lock(first, Type.EXCLUSIVE);
-        first.append("db/new", "1");
-        try (var _ = second.open("db/log")) {
+        first.append("log", "0");
+        first.append("new", "1");
+        try (var _ = second.open("log")) {
             MountShell waiter = MountShell.on(run, 2);
             try (var _ = lock(waiter, Type.EXCLUSIVE);
                     var _ =
@@ -158,12 +164,58 @@ final class DirectoryLockScenesTest {
                                     () -> {
                                         if (held.flock() != null) {
                                             VirtualTime.sleep(300 * MS);
-                                            first.rename("db/new", "db/log");
+                                            first.rename("new", "log");
                                             held.close();
                                         }
                                     })) {
-                assertEquals("1", waiter.text("db/log"));
+                assertEquals("1", waiter.text("log"));
             }
+        }
+    }
+
+    /** Both jobs do some work unless a marker exists. The second sees its absence in the cache. */
+    @Scene("programs=0")
+    void aJobDoesNotActOnACachedNameThatAnotherHolderHasChanged(Simulation run) {
+        prepare(run);
+        assertFalse(second.exists("db/done"));
+        try (var _ = lock(second, Type.EXCLUSIVE)) {
+            assertFalse(second.exists("db/done"));
+            try (var _ = lock(first, Type.EXCLUSIVE)) {
+                first.mkdir("db/done");
+            }
+            VirtualTime.sleep(100 * MS);
+            assertRefused(() -> second.mkdir("db/again"));
+        }
+    }
+
+    @Scene("programs=0")
+    void aLookupWaitsForTheOtherHolder(Simulation run) {
+        prepare(run);
+        InodeId db = second.inode("db");
+        OpenDirectory held = lock(first, Type.EXCLUSIVE);
+        try (OpenDirectory waiting = lock(second, Type.UNLOCK)) {
+            first.mkdir("db/half");
+            VirtualTime.sleep(100 * MS);
+            waiting.lock(Type.EXCLUSIVE);
+            var _ =
+                    Thread.startVirtualThread(
+                            () -> {
+                                VirtualTime.sleep(300 * MS);
+                                first.mkdir("db/done");
+                                held.close();
+                            });
+            assertNotNull(second.process().lookup(db, Name.of("done")));
+            second.mkdir("db/next");
+        }
+    }
+
+    @Scene("programs=0")
+    void aHostThatDoesNotLockStopsNoJob(Simulation run) {
+        prepare(run);
+        assertFalse(second.exists("db/mail"));
+        try (var _ = lock(second, Type.EXCLUSIVE)) {
+            first.mkdir("db/mail");
+            second.rename("db/mail", "db/read");
         }
     }
 
