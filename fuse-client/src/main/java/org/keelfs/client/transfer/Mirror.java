@@ -417,7 +417,14 @@ final class Mirror {
                                         + nameIn(state)
                                         + "; run that import again first, or "
                                         + RESYNC;
-        throw new TransferException(
+        throw notAt(since, found);
+    }
+
+    /**
+     * The refusal of a stream with the changes since a snapshot that the directory is no copy of.
+     */
+    static TransferException notAt(String since, String found) {
+        return new TransferException(
                 Errno.EPERM,
                 "the stream has the changes since %s, but the directory %s"
                         .formatted(nameIn(DONE + since), found));

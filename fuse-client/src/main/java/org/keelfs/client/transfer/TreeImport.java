@@ -156,6 +156,11 @@ public final class TreeImport {
                     Errno.EINVAL,
                     "--rollback needs the stream of `keelfs export`, and the permission to take snapshots");
         }
+        if (header.since() instanceof String since
+                && !options.contains(ImportOption.FORCE)
+                && volume.find(to) == null) {
+            throw Mirror.notAt(since, "does not exist, so it is not a copy of a snapshot");
+        }
     }
 
     /**

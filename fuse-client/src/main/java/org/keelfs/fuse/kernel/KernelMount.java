@@ -151,13 +151,13 @@ public final class KernelMount extends MountLife {
         return obstacleToSync;
     }
 
-    private String findObstacleToSync() {
+    private String findObstacleToSync(MountOptions allowed) {
         if (connection instanceof KernelConnection known
                 && known.mounted().type().equals(Mounting.BLOCK_TYPE)
                 && !SyncSupport.isKernelTooOld()) {
             return "";
         }
-        String obstacle = Mounting.obstacleToSync(dir(), options);
+        String obstacle = Mounting.obstacleToSync(dir(), allowed);
         return obstacle.isEmpty() ? "it was mounted without a loop device" : obstacle;
     }
 
@@ -222,7 +222,7 @@ public final class KernelMount extends MountLife {
                         ? inherited.negotiation()
                         : mount(options.within(fileSystem.privileges()));
         onMounted();
-        obstacleToSync = findObstacleToSync();
+        obstacleToSync = findObstacleToSync(options.within(fileSystem.privileges()));
         requests.retries.continueIn(scope);
         watch(requests::interruptKilled);
         watch(() -> requests.retries.sweep(SystemCall::hasLeft));

@@ -147,7 +147,10 @@ final class PackageTest {
             if flock -n /data/.recovery/lock true; then exit 1; fi
             keelfs nfs remove /data/part
             # A container keeps the mount of a subdirectory, while the host mounts a snapshot there.
-            mount -t keelfs main:/part/ /srv
+            mount -t keelfs main:/part/ /srv -o syncfs=false
+            mount -o remount,ro /srv
+            if touch /srv/read-only; then exit 1; fi
+            mount -o remount,rw /srv
             unshare --mount sleep 600 & box=$!
             keelfs snapshot create old
             umount /srv 2>&1 | grep "process $box (sleep) still has"

@@ -190,6 +190,8 @@ final class FaithfulCopyTest {
         byte[] whole = source.export("a", "");
         source.write("counter", "1");
         byte[] changes = source.export("b", "a");
+        assertRefused(changes, "typo", "does not exist");
+        assertThrows(FsException.class, () -> target.find("typo"));
         target.importStream(whole, to);
         assertEquals(to.isEmpty() ? 1 : 0, importSnapshots());
         List<Consumer<InodeId>> edits =
