@@ -88,7 +88,7 @@ gateway_init() {
     mount --bind "$1/lib" /var/lib
     eval "$3" 2>>"$1/said" || { cat "$1/said" && return 1; }
     # The server looks at all mounts, and those of other hosts may hang.
-    findmnt --list --noheadings --types fuse.keelfs,fuseblk.keelfs --output TARGET | grep -vx '/mnt\|/srv' | xargs -r umount -cil
+    findmnt --list --noheadings --types fuse.keelfs,fuseblk.keelfs --output TARGET | grep -vx '/mnt\|/srv' | xargs -rd '\n' umount -cil
     [ -n "${WHOLE_GRACE:-}" ] || sed -i 's/Period = 45/Period = 15/; s/Lifetime = 30/Lifetime = 10/' /etc/keelfs/nfs.conf
     echo 1 >/proc/sys/net/ipv4/conf/eth0/arp_notify
     ip link set lo up

@@ -147,8 +147,11 @@ final class MetadataLink implements AutoCloseable {
                 unresponsive = false;
             }
         } catch (RpcException e) {
+            long runningNs = System.nanoTime() - startedAtNs;
+            // The first server of a new cluster closes its connections when it founds a group.
             if (!unresponsive
-                    && (node != 0 || isFault(e.status(), System.nanoTime() - startedAtNs))) {
+                    && ((node != 0 && runningNs >= ELECTION_NS)
+                            || isFault(e.status(), runningNs))) {
                 LOG.warn(
                         "metadata server {} does not respond: {}; trying again",
                         server.address(),

@@ -78,7 +78,7 @@ final class MountRestartTest {
                 Cluster.builder().nodes(1).replicas(1).start(directory.resolve("copied"))) {
             // The shell waits for the end of its input, and drops the mounts of other tests.
             String keep =
-                    "findmnt -rno TARGET -t fuse.keelfs,fuseblk.keelfs | grep -vxF \"$0\" | xargs -r umount -cl; echo; read";
+                    "findmnt -lno TARGET -t fuse.keelfs,fuseblk.keelfs | grep -vxF \"$0\" | xargs -rd '\\n' umount -cl; echo; read";
             Process container =
                     new ProcessBuilder(
                                     "unshare",

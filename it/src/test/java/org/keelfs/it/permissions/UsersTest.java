@@ -108,7 +108,7 @@ final class UsersTest {
     keelfs get /alice/file -
     """;
         assertEquals("hello\n", asAlice(cluster, script.formatted(token)).orThrow());
-        assertEquals("70000 644\n", cluster.shell("stat -c '%u %a' alice/file", SHELL).orThrow());
+        assertEquals("70000 600\n", cluster.shell("stat -c '%u %a' alice/file", SHELL).orThrow());
         assertRefused("/file: permission denied", asAlice(cluster, "echo x | keelfs put - /file"));
     }
 
