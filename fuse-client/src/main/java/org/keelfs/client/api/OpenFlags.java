@@ -22,6 +22,9 @@ public final class OpenFlags {
     public static final int NO_ATIME = 0x40000;
     public static final int SYNC = 0x101000;
 
+    /** No flag of Linux: Keelfs opens the file for itself, so no kernel will close the handle. */
+    public static final int INTERNAL = 1 << 28;
+
     public static final int FALLOC_KEEP_SIZE = 1;
     public static final int FALLOC_PUNCH_HOLE = 2;
     public static final int FALLOC_ZERO_RANGE = 16;

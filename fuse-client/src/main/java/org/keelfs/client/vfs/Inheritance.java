@@ -15,6 +15,7 @@ import java.util.stream.Gatherers;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Poll;
 import org.keelfs.client.api.Job;
+import org.keelfs.client.api.OpenFlags;
 import org.keelfs.client.cache.CachedInode;
 import org.keelfs.client.inode.FileState;
 import org.keelfs.client.inode.Handles;
@@ -106,7 +107,9 @@ public final class Inheritance {
         receipts.inherit(facts);
         IntFunction<Job> jobOf = jobs.inherit(facts, inode -> () -> hasUnreportedError(inode));
         handles.continueAt(self.firstNumber());
-        facts.of(Fact.OpenHandle.class).forEach(open -> reopen(open, jobOf.apply(open.job())));
+        facts.of(Fact.OpenHandle.class)
+                .filter(open -> (open.flags() & OpenFlags.INTERNAL) == 0)
+                .forEach(open -> reopen(open, jobOf.apply(open.job())));
         facts.of(Fact.ListingEnd.class)
                 .forEach(end -> handles.beginStream(end.handle(), end.position()));
         facts.of(Fact.WriteError.class)

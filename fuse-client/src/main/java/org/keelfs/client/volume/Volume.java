@@ -146,7 +146,8 @@ public record Volume(FileSystem files, Call call, InodeId top) {
      * when this process dies.
      */
     public VolumeFile createUnnamed(InodeId parent, int mode) {
-        Created created = files.createUnnamed(call, parent, mode, OpenFlags.READ_WRITE);
+        Created created =
+                files.createUnnamed(call, parent, mode, OpenFlags.READ_WRITE | OpenFlags.INTERNAL);
         return new VolumeFile(
                 files, call, created.entry().attributes().inode(), created.opened().handle());
     }

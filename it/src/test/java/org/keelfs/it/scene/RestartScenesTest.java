@@ -310,6 +310,25 @@ final class RestartScenesTest {
         assertEquals("new", other.text(path).substring(0, 3));
     }
 
+    /** The copy has no name yet, and waits for the nodes. The final checks look for its inode. */
+    @Scene("programs=0 level=2 dirty-ms=3000")
+    void aCrashWhileLostAndFoundIsWrittenLeaksNoInode(Simulation run) {
+        var shell = MountShell.on(run, 1);
+        var other = MountShell.on(run, 2);
+        shell.append("report", "old");
+        var isolation = run.faults().begin(FaultKind.ISOLATE, first(run));
+        try (Descriptor file = shell.open("report")) {
+            file.write(0, bytes("new"), false);
+        }
+        other.write("report", 0, bytes("won"));
+        try (var _ = run.faults().begin(FaultKind.HUNG_DISK, run.cluster().nodes())) {
+            isolation.close();
+            assertTrue(other.exists("lost+found"));
+            run.faults().crash(first(run));
+        }
+        assertEquals("won", other.text("report"));
+    }
+
     /** The server dies at each step of a restart. */
     @Scene("level=1 mounts=2 servers=1 programs=2 calls=APPLICATION,LOCK,APPEND,FSYNC")
     void aRestartOfTheServerDuringThatOfAMountLosesNothing(Simulation run)
