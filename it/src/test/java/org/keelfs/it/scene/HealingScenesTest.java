@@ -235,10 +235,10 @@ final class HealingScenesTest {
             try (Descriptor copy = shell.open("copy")) {
                 var _ = copy.write(0, new byte[SECTOR_BYTES], true);
                 VirtualTime.sleep(delayNs);
-                long startNs = System.nanoTime();
+                long startNs = VirtualTime.now();
                 copy.truncate(0);
                 copy.fsync(false);
-                assertTrue(System.nanoTime() - startNs < 2 * S, "after " + delayNs + " ns");
+                assertTrue(VirtualTime.now() - startNs < 2 * S, "after " + delayNs + " ns");
             }
         }
     }
