@@ -260,18 +260,6 @@ public final class MetadataCache {
         return path(inode, (_, name) -> name);
     }
 
-    /** Whether an inode is this directory, or was last seen somewhere below it. */
-    public boolean isWithin(InodeId inode, InodeId directory) {
-        InodeId at = inode;
-        for (int depth = 0; depth < DEPTH_MAX && !at.equals(directory); depth++) {
-            if (!(lastSeen(at) instanceof LastSeen seen)) {
-                return false;
-            }
-            at = seen.parent;
-        }
-        return at.equals(directory);
-    }
-
     public @Nullable CachedDirectory directoryIfPresent(InodeId inode) {
         return directories.getIfPresent(inode);
     }

@@ -52,8 +52,6 @@ public final class FileState implements AutoCloseable {
     /** Whether fsync(2) was called on the file. It may be a journal, whose removal must commit. */
     public volatile boolean wasSynced;
 
-    public final Absences absences = new Absences();
-
     private final FileStates states;
     private final MountRecord record;
 

@@ -8,7 +8,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -44,6 +46,9 @@ final class DirectoryLocks {
 
     /** Covers the second that the other host may need to notice an unlock, and its write-back. */
     private static final long WAIT_NS = 3_000_000_000L;
+
+    /** How long the return of a lease waits for the first attempt to get a lock. */
+    private static final long ATTEMPT_NS = 1_000_000_000L;
 
     private static final Duration PAUSE = Duration.ofMillis(20);
 
@@ -189,19 +194,13 @@ final class DirectoryLocks {
      * @throws FsException EIO if another host has one of them
      */
     void requireForChange(Call call) {
-        boolean _ = requireAll(call, true);
+        requireAll(call, true);
     }
 
-    /**
-     * Like {@link #requireForChange}, for an open. The kernel has resolved its path before the
-     * cluster granted a new lock, so the name may be another file's by now. ESTALE makes it look
-     * the path up again.
-     */
+    /** Like {@link #requireForChange}, for an open. */
     void requireForOpen(Call call, boolean isFile) {
-        if (!attended.isEmpty()
-                && requireAll(jobs.identify(call), isFile)
-                && kernel.repeatsAfterStale(call.pid())) {
-            throw new FsException(Errno.ESTALE, "the path is older than the lock of a directory");
+        if (!attended.isEmpty()) {
+            requireAll(jobs.identify(call), isFile);
         }
     }
 
@@ -215,7 +214,7 @@ final class DirectoryLocks {
             return;
         }
         for (DirectoryWatch watch : attended) {
-            if (watch.attention == Attention.ALL
+            if (watch.attention != Attention.NEXT_USE
                     && watch.held == Type.UNLOCK
                     && watch.inKernel.isDue()
                     && !locks.isLost(watch.handle)
@@ -227,34 +226,41 @@ final class DirectoryLocks {
     }
 
     /**
-     * Called before another host may change an inode. A job that has an unnoticed lock may have
-     * read the inode from a cache, so this is the time to look. Never waits.
+     * Called before a lease is returned. A job with an unnoticed lock may have read the inode from
+     * a cache, which is harmless if the cluster grants that lock before the inode can change. Waits
+     * for one attempt, but not for another holder, who may need this very lease.
      */
-    void onUncached(InodeId inode) {
+    void beforeReturn() {
+        long beganNs = System.nanoTime();
         for (DirectoryWatch watch : attended) {
-            if (watch.held == Type.UNLOCK && parts.cache().isWithin(inode, watch.directory)) {
-                watch.uncachedNs = System.nanoTime();
-                if (watch.inKernel.isDue()) {
-                    parts.waiters().execute(() -> notice(watch));
-                }
+            if (watch.held == Type.UNLOCK
+                    && watch.attention != Attention.NEXT_USE
+                    && (watch.isLocker || watch.inKernel.isDue())) {
+                CompletableFuture.supplyAsync(() -> notice(watch), parts.waiters())
+                        .thenCompose(Function.identity())
+                        .acceptEither(watch.blocked, _ -> {})
+                        .orTimeout(beganNs + ATTEMPT_NS - System.nanoTime(), TimeUnit.NANOSECONDS)
+                        .exceptionally(_ -> null)
+                        .join();
             }
+            watch.onUncached(beganNs);
         }
     }
 
-    /** Returns whether this is the job's first call under one of its locks. */
-    private boolean requireAll(Call call, boolean isUse) {
-        boolean isNew = false;
+    /** Called when a lease has ended without a return. Never waits. */
+    void onLeaseLost() {
+        attended.forEach(watch -> watch.onUncached(System.nanoTime()));
+    }
+
+    private void requireAll(Call call, boolean isUse) {
         for (DirectoryWatch watch : attended) {
-            if ((isUse || watch.attention == Attention.ALL) && call.job().isWithin(watch.job)) {
-                Type before = watch.held;
-                if (before != Type.EXCLUSIVE && watch.inKernel.isDue()) {
-                    require(call, watch);
-                }
-                isNew |= watch.isNewlyHeld || (watch.held != before && watch.held != Type.UNLOCK);
-                watch.isNewlyHeld = false;
+            if ((isUse || watch.attention == Attention.ALL)
+                    && call.job().isWithin(watch.job)
+                    && watch.held != Type.EXCLUSIVE
+                    && watch.inKernel.isDue()) {
+                require(call, watch);
             }
         }
-        return isNew;
     }
 
     private void require(Call call, DirectoryWatch watch) {
@@ -289,15 +295,16 @@ final class DirectoryLocks {
         Collections.rotate(all, -ticked.get());
         for (int i = 0; i < all.size() && System.nanoTime() - beganNs < TICK_NS; i++) {
             ticked.incrementAndGet();
-            notice(all.get(i));
+            var _ = notice(all.get(i));
         }
     }
 
-    private void notice(DirectoryWatch watch) {
-        if (watch.lacks(search(watch))) {
-            onLocked(watch);
-            var _ = settleLater(watch);
+    private CompletableFuture<Boolean> notice(DirectoryWatch watch) {
+        if (!watch.lacks(search(watch))) {
+            return CompletableFuture.completedFuture(true);
         }
+        onLocked(watch);
+        return settleLater(watch);
     }
 
     private synchronized List<DirectoryWatch> all() {
@@ -334,6 +341,9 @@ final class DirectoryLocks {
             }
             return !isRefused && (seen == null || seen == held || acquire(watch, seen));
         } finally {
+            if (watch.blocked.isDone()) {
+                watch.blocked = new CompletableFuture<>();
+            }
             watch.settling.unlock();
             forgetIfClosed(watch);
         }
@@ -357,14 +367,13 @@ final class DirectoryLocks {
             if (mayHaveReadStale(watch) || System.nanoTime() - beganNs > WAIT_NS) {
                 return refuse(watch);
             }
+            watch.blocked.complete(false);
             Poll.pause(PAUSE);
         }
         if (mayHaveReadStale(watch)) {
             return refuse(watch);
         }
-        watch.uncachedNs = watch.beganNs - 1;
-        watch.isNewlyHeld = true;
-        watch.held = type;
+        watch.onGranted(type);
         return true;
     }
 
@@ -395,36 +404,11 @@ final class DirectoryLocks {
     }
 
     /**
-     * Whether the other host may have changed what the job has read in the belief that it had the
-     * lock. That was cached or open already, because opens and other reads wait for the lock. A
-     * change in the directory counts only if another host uses the lock too.
+     * Whether another holder may have changed what the job has read in the belief that it had the
+     * lock. That was cached, because other reads wait for the lock.
      */
     private boolean mayHaveReadStale(DirectoryWatch watch) {
-        long sinceNs = watch.inKernel.unlockedNs();
-        if (watch.uncachedNs - sinceNs > 0 && locks.isContended(watch.directory)) {
-            return true;
-        }
-        return handles.readable()
-                .anyMatch(
-                        open ->
-                                parts.states().ifPresent(open.inode) instanceof FileState state
-                                        && state.absences.hasReturnedSince(sinceNs)
-                                        && mayBeOf(watch.job, open)
-                                        && state.absences.hasChangedSince(
-                                                sinceNs, versionOf(watch, open)));
-    }
-
-    private @Nullable Long versionOf(DirectoryWatch watch, FileHandle open) {
-        try {
-            return parts.reader().attributes(callOf(watch), open.inode).version();
-        } catch (FsException _) {
-            return null;
-        }
-    }
-
-    private boolean mayBeOf(Job job, FileHandle open) {
-        Job opener = jobs.identify(new Call(Caller.ROOT, open.opener, 0, true)).job();
-        return !opener.canBeStopped() || opener.isWithin(job);
+        return watch.hasUncachedUnderLock() && locks.isContended(watch.directory);
     }
 
     private boolean refuse(DirectoryWatch watch) {

@@ -1,5 +1,6 @@
 package org.keelfs.client.vfs;
 
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.client.api.FileLock.Type;
@@ -42,11 +43,11 @@ final class DirectoryWatch {
     /** The mount's own handle for the lock, because it cannot tell which of the job's has it. */
     volatile long handle = Handles.NONE;
 
-    /** Whether the job has made no call since the cluster granted its lock. */
-    volatile boolean isNewlyHeld;
+    /** Complete while the mount waits for another host to release the lock. */
+    volatile CompletableFuture<Boolean> blocked = new CompletableFuture<>();
 
-    /** When this mount last gave up what it had cached of the directory, or of something below. */
-    volatile long uncachedNs = beganNs - 1;
+    /** When this mount last gave up a lease without having the lock. Guarded by the monitor. */
+    private long uncachedNs = beganNs - 1;
 
     volatile Type held = Type.UNLOCK;
 
@@ -54,6 +55,22 @@ final class DirectoryWatch {
         this.job = job;
         this.directory = directory;
         this.inKernel = new KernelFlock(kernel, directory);
+    }
+
+    synchronized void onUncached(long timeNs) {
+        if (held == Type.UNLOCK && timeNs - uncachedNs > 0) {
+            uncachedNs = timeNs;
+        }
+    }
+
+    /** Whether the mount has given up a lease since the job was last seen without the lock. */
+    synchronized boolean hasUncachedUnderLock() {
+        return uncachedNs - inKernel.unlockedNs() > 0;
+    }
+
+    synchronized void onGranted(Type type) {
+        uncachedNs = beganNs - 1;
+        held = type;
     }
 
     /** Whether the job relies on more than the cluster has granted. */

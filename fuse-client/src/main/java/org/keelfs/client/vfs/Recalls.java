@@ -166,11 +166,8 @@ final class Recalls implements RecallTarget {
             data.settle(inode, request.getGeneration(), last.attributes().version());
         }
 
-        if (keep == LeaseMode.NONE && states.ifPresent(inode) instanceof FileState state) {
-            state.absences.onReturn(last == null || doubt ? null : last.attributes().version());
-        }
         if (held.covers(LeaseMode.READ) && !keep.covers(LeaseMode.READ)) {
-            directoryLocks.onUncached(inode);
+            directoryLocks.beforeReturn();
         }
         boolean trimmed = disown(inode, held);
         request.setTrimmed(trimmed && !doubt);
@@ -242,6 +239,7 @@ final class Recalls implements RecallTarget {
 
     @Override
     public void forget(InodeId inode) {
+        directoryLocks.onLeaseLost();
         cache.forget(inode);
         kernelNames.takeBack(inode);
     }
@@ -352,8 +350,7 @@ final class Recalls implements RecallTarget {
         } else {
             abandon(inode, Errno.EIO, "their lease is lost");
         }
-        cache.forget(inode);
-        kernelNames.takeBack(inode);
+        forget(inode);
     }
 
     /**

@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.keelfs.it.system.host.VirtualTime.MS;
 import static org.keelfs.it.system.host.VirtualTime.S;
 
@@ -127,9 +128,9 @@ final class DirectoryLockScenesTest {
         }
     }
 
-    /** The other host has unlocked before the second job's first request. */
+    /** The other host wants the lease of the counter before the second job's first request. */
     @Scene("programs=0")
-    void anOpenFileStopsAJobOnlyIfAnotherHostHasChangedIt(Simulation run) {
+    void theJobThatHasLockedAndReadFirstWins(Simulation run) {
         prepare(run);
         first.append("log", "0");
         try (Descriptor counter = second.open("log")) {
@@ -141,35 +142,11 @@ final class DirectoryLockScenesTest {
             try (var _ = lock(second, Type.EXCLUSIVE)) {
                 byte[] next = {(byte) (counter.read(0, 1)[0] + 1)};
                 try (var _ = lock(first, Type.EXCLUSIVE)) {
-                    first.write("log", 0, next);
+                    assertRefused(() -> first.write("log", 0, next));
                 }
-                VirtualTime.sleep(100 * MS);
-                assertRefused(() -> counter.write(0, next, true));
+                counter.write(0, next, true);
             }
-        }
-    }
-
-    @Scene("programs=0")
-    void aWaitingOpenGetsTheFileThatTheHolderHasRenamedIntoPlace(Simulation run) {
-        prepare(run);
-        OpenDirectory held = lock(first, Type.EXCLUSIVE);
-        first.append("log", "0");
-        first.append("new", "1");
-        try (var _ = second.open("log")) {
-            MountShell waiter = MountShell.on(run, 2);
-            try (var _ = lock(waiter, Type.EXCLUSIVE);
-                    var _ =
-                            new BackgroundLoop(
-                                    100 * MS,
-                                    () -> {
-                                        if (held.flock() != null) {
-                                            VirtualTime.sleep(300 * MS);
-                                            first.rename("new", "log");
-                                            held.close();
-                                        }
-                                    })) {
-                assertEquals("1", waiter.text("log"));
-            }
+            assertEquals("2", first.text("log"));
         }
     }
 
@@ -177,14 +154,34 @@ final class DirectoryLockScenesTest {
     @Scene("programs=0")
     void aJobDoesNotActOnACachedNameThatAnotherHolderHasChanged(Simulation run) {
         prepare(run);
-        assertFalse(second.exists("db/done"));
-        try (var _ = lock(second, Type.EXCLUSIVE)) {
-            assertFalse(second.exists("db/done"));
-            try (var _ = lock(first, Type.EXCLUSIVE)) {
-                first.mkdir("db/done");
+        first.mkdir("elsewhere");
+        for (String marker : List.of("db/done", "elsewhere/done")) {
+            assertFalse(second.exists(marker));
+            try (var _ = lock(second, Type.EXCLUSIVE)) {
+                assertFalse(second.exists(marker));
+                try (var _ = lock(first, Type.EXCLUSIVE)) {
+                    first.mkdir(marker);
+                }
+                VirtualTime.sleep(100 * MS);
+                assertRefused(() -> second.mkdir("db/again"));
             }
-            VirtualTime.sleep(100 * MS);
-            assertRefused(() -> second.mkdir("db/again"));
+        }
+    }
+
+    @Scene("programs=0")
+    void aWaitingJobDoesNotHoldUpTheHolder(Simulation run) {
+        prepare(run);
+        try (var _ = lock(first, Type.EXCLUSIVE)) {
+            for (int i = 0; i < 3; i++) {
+                first.mkdir("db/before" + i);
+                assertFalse(second.exists("db/done"));
+                try (var _ = lock(second, Type.EXCLUSIVE)) {
+                    long beganNs = VirtualTime.now();
+                    first.mkdir("db/beside" + i);
+                    assertTrue(VirtualTime.now() - beganNs < 500 * MS);
+                    assertRefused(() -> second.mkdir("db/second"));
+                }
+            }
         }
     }
 
@@ -210,12 +207,18 @@ final class DirectoryLockScenesTest {
     }
 
     @Scene("programs=0")
-    void aHostThatDoesNotLockStopsNoJob(Simulation run) {
+    void aHostThatHasUnlockedStopsNoJob(Simulation run) {
         prepare(run);
-        assertFalse(second.exists("db/mail"));
-        try (var _ = lock(second, Type.EXCLUSIVE)) {
-            first.mkdir("db/mail");
-            second.rename("db/mail", "db/read");
+        for (int i = 0; i < 2; i++) {
+            try (var _ = lock(first, Type.EXCLUSIVE)) {
+                first.append("db/log", "1");
+            }
+            VirtualTime.sleep(100 * MS);
+            assertFalse(second.exists("db/mail"));
+            try (var _ = lock(second, Type.EXCLUSIVE)) {
+                first.mkdir("db/mail");
+                second.rename("db/mail", "db/read" + i);
+            }
         }
     }
 
