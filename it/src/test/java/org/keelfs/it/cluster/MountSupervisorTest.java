@@ -4,6 +4,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs {@code scripts/mount-supervisor} with a shell script as its child, and without FUSE. */
@@ -34,6 +35,23 @@ ends 3; [ ! -s log ]
 """
 export KEELFS_PID_FILE=$PWD/pid; mounted restartable; echo $pid >pid
 crash; next successor; logged 'a new process takes over'; await grep -qx $pid pid; [ ! -s abort ]
+""");
+    }
+
+    /** A JVM does that to apply the setting heap. Its first thread is a zombie meanwhile. */
+    @Test
+    @DisabledIfSystemProperty(named = "keelfs.without.gcc", matches = "true")
+    void aChildThatExecutesItselfFromAThreadHasNotCrashed() {
+        run(
+"""
+gcc -pthread -o again -x c - <<'END'
+#include <pthread.h>
+#include <unistd.h>
+void *run(void *line) { usleep(500000); execv(*(char **) line, line); return 0; }
+int main(int count, char **line) { pthread_t t; pthread_create(&t, 0, run, line + 1); pthread_exit(0); }
+END
+mounted restartable; crash; next successor; before=$pid
+child 'exec ./again "$0"'; next successor; [ $pid = $before ]
 """);
     }
 
