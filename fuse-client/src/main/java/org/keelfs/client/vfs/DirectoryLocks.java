@@ -47,7 +47,7 @@ final class DirectoryLocks {
     /** Covers the second that the other host may need to notice an unlock, and its write-back. */
     private static final long WAIT_NS = 3_000_000_000L;
 
-    /** How long the return of a lease waits for the first attempt to get a lock. */
+    /** How long the return of a lease waits if the request for a lock gets no reply. */
     private static final long ATTEMPT_NS = 1_000_000_000L;
 
     private static final Duration PAUSE = Duration.ofMillis(20);
@@ -228,7 +228,7 @@ final class DirectoryLocks {
     /**
      * Called before a lease is returned. A job with an unnoticed lock may have read the inode from
      * a cache, which is harmless if the cluster grants that lock before the inode can change. Waits
-     * for one attempt, but not for another holder, who may need this very lease.
+     * for an unlock that is on its way, but not for another holder, who may need this very lease.
      */
     void beforeReturn() {
         long beganNs = System.nanoTime();
@@ -367,7 +367,9 @@ final class DirectoryLocks {
             if (mayHaveReadStale(watch) || System.nanoTime() - beganNs > WAIT_NS) {
                 return refuse(watch);
             }
-            watch.blocked.complete(false);
+            if (System.nanoTime() - beganNs > LockOperations.RELEASE_NS) {
+                watch.blocked.complete(false);
+            }
             Poll.pause(PAUSE);
         }
         if (mayHaveReadStale(watch)) {

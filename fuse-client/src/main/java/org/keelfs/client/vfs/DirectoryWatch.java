@@ -43,7 +43,7 @@ final class DirectoryWatch {
     /** The mount's own handle for the lock, because it cannot tell which of the job's has it. */
     volatile long handle = Handles.NONE;
 
-    /** Complete while the mount waits for another host to release the lock. */
+    /** Complete while the mount waits for another host that still uses the lock. */
     volatile CompletableFuture<Boolean> blocked = new CompletableFuture<>();
 
     /** When this mount last gave up a lease without having the lock. Guarded by the monitor. */

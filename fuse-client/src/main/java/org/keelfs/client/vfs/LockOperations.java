@@ -32,7 +32,7 @@ final class LockOperations {
      * The release of a closed file's flock reaches the server within this time, even on a busy
      * host.
      */
-    private static final long RELEASE_NS = TimeUnit.MILLISECONDS.toNanos(200);
+    static final long RELEASE_NS = TimeUnit.MILLISECONDS.toNanos(200);
 
     private static final long FIRST_PAUSE_NS = TimeUnit.MILLISECONDS.toNanos(2);
 

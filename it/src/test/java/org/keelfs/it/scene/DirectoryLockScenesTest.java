@@ -222,6 +222,25 @@ final class DirectoryLockScenesTest {
         }
     }
 
+    /** The kernel reports a close(2) after it has returned. */
+    @Scene("programs=0")
+    void anUnlockThatIsOnItsWayStopsNoJob(Simulation run) {
+        prepare(run);
+        OpenDirectory held = lock(first, Type.EXCLUSIVE);
+        first.append("db/log", "1");
+        assertFalse(second.exists("unrelated"));
+        try (var _ = lock(second, Type.EXCLUSIVE)) {
+            var _ =
+                    Thread.startVirtualThread(
+                            () -> {
+                                VirtualTime.sleep(50 * MS);
+                                held.close();
+                            });
+            MountShell.on(run, 1).mkdir("unrelated");
+            second.append("db/log", "2");
+        }
+    }
+
     @Scene("programs=0")
     void anUnreachableHolderLosesTheLockAndIsStopped(Simulation run) {
         prepare(run);
