@@ -222,14 +222,11 @@ final class AbsentHostScenesTest {
     void aMountInCloseModeQueuesNothingThatOutlastsAClose(Simulation run) {
         prepare(run);
         laptop.mkdir("new");
-        for (String name : List.of("a", "b", "c", "d", "e", "f")) {
-            laptop.append("new/" + name, TEXT);
-        }
         List<Runnable> changes =
                 List.of(
                         () -> laptop.mkdir("new/directory"),
-                        () -> laptop.rename("new/a", "new/moved"),
-                        () -> List.of("new/b", "new/c", "new/d").forEach(laptop::remove),
+                        () -> laptop.rename("new/directory", "new/moved"),
+                        this::beginRemovals,
                         () -> laptop.append("new/last", TEXT));
         for (Runnable change : changes) {
             change.run();
