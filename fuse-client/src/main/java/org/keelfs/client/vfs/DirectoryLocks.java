@@ -10,7 +10,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -236,8 +235,8 @@ final class DirectoryLocks {
             if (watch.held == Type.UNLOCK
                     && watch.attention != Attention.NEXT_USE
                     && (watch.isLocker || watch.inKernel.isDue())) {
-                CompletableFuture.supplyAsync(() -> notice(watch), parts.waiters())
-                        .thenCompose(Function.identity())
+                CompletableFuture.completedFuture(watch)
+                        .thenComposeAsync(this::notice, parts.waiters())
                         .acceptEither(watch.blocked, _ -> {})
                         .orTimeout(beganNs + ATTEMPT_NS - System.nanoTime(), TimeUnit.NANOSECONDS)
                         .exceptionally(_ -> null)
