@@ -21,10 +21,10 @@ import org.keelfs.model.InodeId;
  * without a request to the mount, but shows it with the descriptors of the process. Thread-safe.
  */
 public final class KernelFlock {
-    /** After so many looks without a lock, the directory is probably open for another reason. */
+    /** After so many searches without all descriptors, one is probably out of sight. */
     private static final int LOOKS_MAX = 64;
 
-    /** Further looks are spaced so that they take 1/500 of the job's time. */
+    /** Further searches are spaced so that they take 1/500 of the job's time. */
     private static final int PAUSE_FACTOR = 500;
 
     private final KernelCache kernel;
@@ -65,7 +65,7 @@ public final class KernelFlock {
         return unlockedNs;
     }
 
-    /** False if looking at each call would slow down a job that seems to lock nothing. */
+    /** False if a look would only repeat a search for descriptors that has often failed. */
     public boolean isDue() {
         return looksInVain.get() < LOOKS_MAX || System.nanoTime() - nextLookNs >= 0;
     }
@@ -109,7 +109,8 @@ public final class KernelFlock {
             looksInVain.set(0);
             return locks.contains(Type.EXCLUSIVE) ? Type.EXCLUSIVE : Type.SHARED;
         }
-        looksInVain.updateAndGet(count -> Math.min(count + 1, LOOKS_MAX));
+        boolean seesAll = locks.size() >= openers.size();
+        looksInVain.updateAndGet(count -> seesAll ? 0 : Math.min(count + 1, LOOKS_MAX));
         nextLookNs = beganNs + PAUSE_FACTOR * (System.nanoTime() - beganNs);
         unlockedNs = beganNs;
         return locks.isEmpty() && !openers.isEmpty() ? null : Type.UNLOCK;

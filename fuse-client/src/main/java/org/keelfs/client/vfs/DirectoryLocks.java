@@ -3,6 +3,7 @@ package org.keelfs.client.vfs;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -51,7 +52,9 @@ final class DirectoryLocks {
 
     private static final Duration PAUSE = Duration.ofMillis(20);
 
-    /** Beyond so many unlocked directories, the oldest are left to {@link #tick}. */
+    /**
+     * Beyond so many directories of a job, the least likely to be locked are left to {@link #tick}.
+     */
     private static final int ATTENDED_MAX = 32;
 
     /** A listing is usually over within this time, and then needs no look. */
@@ -121,7 +124,9 @@ final class DirectoryLocks {
                 : null;
     }
 
-    /** A listing explains why the C library has opened a directory, so that one look is enough. */
+    /**
+     * A listing explains why the C library has opened a directory, so one look at opens is enough.
+     */
     synchronized void onListed(long handle) {
         if (find(handle) instanceof DirectoryWatch watch
                 && watch.inKernel.handleCount() == 1
@@ -132,13 +137,17 @@ final class DirectoryLocks {
 
     private synchronized void attend(DirectoryWatch watch, Attention attention) {
         watch.attention = watch.isLocker ? Attention.ALL : attention;
-        if (watch.attention == Attention.NONE || !isWatched(watch)) {
+        if (!isWatched(watch)) {
             attended.remove(watch);
         } else if (attended.addIfAbsent(watch) && attended.size() > ATTENDED_MAX) {
-            attended.stream()
-                    .filter(each -> each.handle == Handles.NONE && !each.equals(watch))
-                    .findFirst()
-                    .ifPresent(attended::remove);
+            List<DirectoryWatch> own =
+                    attended.stream().filter(each -> each.job.equals(watch.job)).toList();
+            if (own.size() > ATTENDED_MAX) {
+                own.stream()
+                        .filter(each -> each.handle == Handles.NONE && !each.equals(watch))
+                        .min(Comparator.comparing(each -> each.attention))
+                        .ifPresent(attended::remove);
+            }
         }
     }
 
@@ -193,13 +202,13 @@ final class DirectoryLocks {
      * @throws FsException EIO if another host has one of them
      */
     void requireForChange(Call call) {
-        requireAll(call, true);
+        requireAll(call, Attention.CHANGES);
     }
 
     /** Like {@link #requireForChange}, for an open. */
     void requireForOpen(Call call, boolean isFile) {
         if (!attended.isEmpty()) {
-            requireAll(jobs.identify(call), isFile);
+            requireAll(jobs.identify(call), isFile ? Attention.NEXT_USE : Attention.ALL);
         }
     }
 
@@ -213,7 +222,7 @@ final class DirectoryLocks {
             return;
         }
         for (DirectoryWatch watch : attended) {
-            if (watch.attention != Attention.NEXT_USE
+            if (watch.attention.includes(Attention.USES)
                     && watch.held == Type.UNLOCK
                     && watch.inKernel.isDue()
                     && !locks.isLost(watch.handle)
@@ -233,10 +242,9 @@ final class DirectoryLocks {
         long beganNs = System.nanoTime();
         for (DirectoryWatch watch : attended) {
             if (watch.held == Type.UNLOCK
-                    && watch.attention != Attention.NEXT_USE
+                    && watch.attention.includes(Attention.USES)
                     && (watch.isLocker || watch.inKernel.isDue())) {
-                CompletableFuture.completedFuture(watch)
-                        .thenComposeAsync(this::notice, parts.waiters())
+                notice(watch)
                         .acceptEither(watch.blocked, _ -> {})
                         .orTimeout(beganNs + ATTEMPT_NS - System.nanoTime(), TimeUnit.NANOSECONDS)
                         .exceptionally(_ -> null)
@@ -251,9 +259,9 @@ final class DirectoryLocks {
         attended.forEach(watch -> watch.onUncached(System.nanoTime()));
     }
 
-    private void requireAll(Call call, boolean isUse) {
+    private void requireAll(Call call, Attention needed) {
         for (DirectoryWatch watch : attended) {
-            if ((isUse || watch.attention == Attention.ALL)
+            if (watch.attention.includes(needed)
                     && call.job().isWithin(watch.job)
                     && watch.held != Type.EXCLUSIVE
                     && watch.inKernel.isDue()) {
@@ -268,7 +276,7 @@ final class DirectoryLocks {
             FsException.require(
                     awaitLock(call, watch), Errno.EIO, "another host has locked a directory");
         } else if (watch.attention == Attention.NEXT_USE) {
-            attend(watch, Attention.NONE);
+            attend(watch, Attention.CHANGES);
         }
     }
 
@@ -318,13 +326,19 @@ final class DirectoryLocks {
 
     /** Runs on another thread, so that the steps do not count as those of the current request. */
     private CompletableFuture<Boolean> settleLater(DirectoryWatch watch) {
-        return CompletableFuture.supplyAsync(() -> settle(watch), parts.waiters());
+        var attempt = new CompletableFuture<Boolean>();
+        CompletableFuture<Boolean> shared = watch.queued.compareAndExchange(null, attempt);
+        if (shared != null) {
+            return shared;
+        }
+        return attempt.completeAsync(() -> settle(watch), parts.waiters());
     }
 
     /** Makes the cluster's lock match the kernel's. Returns false if another host prevents that. */
     private boolean settle(DirectoryWatch watch) {
         watch.settling.lock();
         try {
+            watch.queued.set(null);
             Type held = watch.held;
             Type seen = search(watch);
             if (seen != null && seen != held) {
@@ -339,6 +353,9 @@ final class DirectoryLocks {
                 return true;
             }
             return !isRefused && (seen == null || seen == held || acquire(watch, seen));
+        } catch (RuntimeException failure) {
+            LOG.warn("{}: cannot lock or unlock: {}", watch.directory, failure.toString());
+            throw failure;
         } finally {
             if (watch.blocked.isDone()) {
                 watch.blocked = new CompletableFuture<>();

@@ -1,6 +1,7 @@
 package org.keelfs.client.vfs;
 
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.client.api.FileLock.Type;
@@ -15,18 +16,22 @@ import org.keelfs.model.InodeId;
  * The fields for that lock are changed only under {@link #settling}.
  */
 final class DirectoryWatch {
-    /** The calls of the job before which the mount looks for a lock. */
+    /** The calls of the job before which the mount looks for a lock. Each includes the earlier. */
     enum Attention {
-        NONE,
+        CHANGES,
 
-        /** The next change, or the next open of a file. */
+        /** The next open of a file. */
         NEXT_USE,
 
-        /** All changes, and all opens of files. */
+        /** All opens of files, reads that no lease covers, and returns of leases. */
         USES,
 
-        /** Opens of directories too. */
-        ALL
+        /** Opens of directories. */
+        ALL;
+
+        boolean includes(Attention other) {
+            return compareTo(other) >= 0;
+        }
     }
 
     final Job job;
@@ -35,7 +40,7 @@ final class DirectoryWatch {
     final long beganNs = System.nanoTime();
     final ReentrantLock settling = new ReentrantLock();
 
-    volatile Attention attention = Attention.NONE;
+    volatile Attention attention = Attention.CHANGES;
 
     /** Whether the job has ever been seen to lock the directory. */
     volatile boolean isLocker;
@@ -45,6 +50,9 @@ final class DirectoryWatch {
 
     /** Complete while the mount waits for another host that still uses the lock. */
     volatile CompletableFuture<Boolean> blocked = new CompletableFuture<>();
+
+    /** The attempt that waits for {@link #settling}, which later callers share. */
+    final AtomicReference<@Nullable CompletableFuture<Boolean>> queued = new AtomicReference<>();
 
     /** When this mount last gave up a lease without having the lock. Guarded by the monitor. */
     private long uncachedNs = beganNs - 1;

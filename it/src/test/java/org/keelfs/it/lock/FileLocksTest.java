@@ -153,9 +153,6 @@ final class FileLocksTest {
         a.does("flock 2 sh");
         lockDirectory(b, 2, "sh");
         b.does("open 3 " + file(2, "d").resolve("LOCK") + " ro");
-        // A job gets EIO after a wait if another host has meanwhile used one of its open files.
-        List.of("close 0", "close 1").forEach(a::does);
-        List.of("close 1", "close 3").forEach(b::does);
         b.does("close 2");
         lockDirectory(b, 2, "sh");
         a.does("flock 2 un");

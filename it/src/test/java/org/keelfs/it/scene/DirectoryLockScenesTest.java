@@ -86,6 +86,25 @@ final class DirectoryLockScenesTest {
     }
 
     @Scene("programs=0")
+    void aShortLockOnADirectoryThatHasLongBeenOpenIsNoticed(Simulation run) {
+        prepare(run);
+        try (var _ = lock(first, Type.EXCLUSIVE)) {
+            first.mkdir("db/first");
+            for (boolean lists : List.of(false, true)) {
+                InodeId db = second.inode("db");
+                try (OpenDirectory open =
+                        lists ? second.process().openAndList(db) : lock(second, Type.UNLOCK)) {
+                    for (int i = 0; i < 100; i++) {
+                        second.append("beside", "x");
+                    }
+                    open.lock(Type.EXCLUSIVE);
+                    assertRefused(() -> second.mkdir("db/second"));
+                }
+            }
+        }
+    }
+
+    @Scene("programs=0")
     void theJobsOfOneHostTakeTurnsAtOnce(Simulation run) {
         prepare(run);
         MountShell neighbour = MountShell.on(run, 1);

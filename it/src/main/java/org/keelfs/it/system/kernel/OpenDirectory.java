@@ -10,7 +10,7 @@ public final class OpenDirectory implements DirectoryDescriptor, AutoCloseable {
     private final UserProcess process;
     private final KernelModel kernel;
     private final InodeId directory;
-    private final long handle;
+    final long handle;
     private FileLock.@Nullable Type flock = FileLock.Type.UNLOCK;
 
     OpenDirectory(UserProcess process, KernelModel kernel, InodeId directory, long handle) {

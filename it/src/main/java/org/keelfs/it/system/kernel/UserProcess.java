@@ -324,6 +324,29 @@ public final class UserProcess {
 
     /** Opens a directory without reading it. */
     public OpenDirectory openDirectory(InodeId directory) {
+        return openDirectory(directory, 0);
+    }
+
+    /** opendir(3) and one readdir(3). The directory stays open. */
+    public OpenDirectory openAndList(InodeId directory) {
+        OpenDirectory open = openDirectory(directory, OpenFlags.NON_BLOCKING);
+        try (Held _ = kernel.lockInode(directory, false)) {
+            tell(
+                    directory,
+                    "readdir 0",
+                    (files, call) ->
+                            files.readDirectory(
+                                    call,
+                                    directory,
+                                    open.handle,
+                                    0,
+                                    false,
+                                    (_, _, _, _, _) -> true));
+        }
+        return open;
+    }
+
+    private OpenDirectory openDirectory(InodeId directory, int flags) {
         long handle =
                 repeatingIfStale(
                         () ->
@@ -331,7 +354,8 @@ public final class UserProcess {
                                         directory,
                                         "opendir",
                                         (files, call) ->
-                                                files.openDirectory(call, directory, 0).handle()));
+                                                files.openDirectory(call, directory, flags)
+                                                        .handle()));
         var open = new OpenDirectory(this, kernel, directory, handle);
         kernel.openDirectories.add(open);
         return open;
