@@ -95,6 +95,11 @@ public final class KernelFlock {
 
     private @Nullable Type look(Supplier<Stream<Integer>> others, Runnable beforeWait) {
         long beganNs = System.nanoTime();
+        if (openers.isEmpty()) {
+            // The number of a descriptor may by now stand for a later open of this directory.
+            unlockedNs = beganNs;
+            return Type.UNLOCK;
+        }
         List<Type> locks = locks();
         if (locks.size() < openers.size()) {
             Set<DirectoryDescriptor> found = new LinkedHashSet<>();

@@ -218,17 +218,17 @@ final class DirectoryLocks {
      * mounts below it.
      */
     void awaitForRead(Call call, InodeId inode) {
-        if (attended.isEmpty() || parts.leases().mode(inode).covers(LeaseMode.READ)) {
+        if (attended.isEmpty() || parts.leases().covers(inode, LeaseMode.READ)) {
             return;
         }
         for (DirectoryWatch watch : attended) {
             if (watch.attention.includes(Attention.USES)
                     && watch.held == Type.UNLOCK
                     && watch.inKernel.isDue()
-                    && !locks.isLost(watch.handle)
                     && jobs.identify(call).job().isWithin(watch.job)
-                    && watch.lacks(watch.inKernel.look(call))) {
-                boolean _ = awaitLock(call, watch);
+                    && watch.lacks(watch.inKernel.look(call))
+                    && (locks.isLost(watch.handle) || !awaitLock(call, watch))) {
+                watch.onUncached(System.nanoTime());
             }
         }
     }

@@ -2,7 +2,9 @@ package org.keelfs.client.vfs;
 
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
@@ -76,6 +78,9 @@ import org.slf4j.LoggerFactory;
  */
 public final class Vfs implements FileSystem {
     private static final Logger LOG = LoggerFactory.getLogger(Vfs.class);
+
+    /** How long a failed write waits for the kernel to drop its pages. */
+    private static final long DROP_MS = 20;
 
     private final Leases leases;
     private final NamespaceWriter writer;
@@ -712,6 +717,9 @@ public final class Vfs implements FileSystem {
             long offset,
             ByteBuffer target,
             boolean intoPageCache) {
+        if (!intoPageCache) {
+            directoryLocks.awaitForRead(call, in(inode));
+        }
         if (offset == 0) {
             ahead.onRead(call, in(inode));
         }
@@ -751,14 +759,14 @@ public final class Vfs implements FileSystem {
                 new FileOperations.Write(
                         in(inode), handle, offset, source, flags, killSuidGid, fromPageCache);
         List<Fact.Written> earlier = Receipt.current().earlier(Fact.Written.class);
-        long at =
-                earlier.isEmpty()
-                        ? files.write(
-                                fromPageCache
-                                        ? resumption.lost().ofMappedPage(call, in(inode), handle)
-                                        : jobs.admit(call),
-                                write)
-                        : files.completeWrite(jobs.identify(call), write, earlier.getFirst());
+        long at;
+        if (!earlier.isEmpty()) {
+            at = files.completeWrite(jobs.identify(call), write, earlier.getFirst());
+        } else if (fromPageCache) {
+            at = files.write(resumption.lost().ofMappedPage(call, in(inode), handle), write);
+        } else {
+            at = writeOrDropPages(call, write);
+        }
         if (stores) {
             writeBacks.store(in(inode));
         }
@@ -767,6 +775,26 @@ public final class Vfs implements FileSystem {
             onMovedAppend(call, inode, handle);
         }
         return count;
+    }
+
+    /**
+     * The kernel copies a buffered write into its pages before it asks, and Linux 7.3 keeps those
+     * bytes after an error. The wait is short, because the last page may be locked until the reply.
+     */
+    private long writeOrDropPages(Call call, FileOperations.Write write) {
+        int bytes = write.source().remaining();
+        try {
+            return files.write(jobs.admit(call), write);
+        } catch (FsException e) {
+            if (handles.file(write.handle()) instanceof Handles.FileHandle open && open.cached) {
+                CompletableFuture.runAsync(
+                                () -> kernel.invalidateData(write.inode(), write.offset(), bytes),
+                                notifier)
+                        .completeOnTimeout(null, DROP_MS, TimeUnit.MILLISECONDS)
+                        .join();
+            }
+            throw e;
+        }
     }
 
     /**

@@ -162,6 +162,43 @@ final class FileLocksTest {
         assertEquals("EIO", a.ask("open 4 " + file(1, "d").resolve("LOCK") + " ro"));
     }
 
+    @Test
+    void contendedDirectoryLocksLoseNoUpdateAndAreReleased() {
+        String script =
+                """
+                for i in 1 2 3 4; do
+                    mkdir -p %1$s/$i; touch %1$s/$i/count
+                    for d in %1$s %2$s; do setsid -w python3 %3$s $d/$i 8 >>%4$s$i & done
+                done
+                wait
+                for i in 1 2 3 4; do
+                    [ $(wc -l <%4$s$i) = $(stat -c %%s %1$s/$i/count) ] || echo "lost in $i"
+                    for d in %1$s %2$s; do setsid -w flock $d/$i touch $d/$i/free; done
+                done
+                """
+                        .formatted(
+                                file(1, "d"),
+                                file(2, "d"),
+                                getClass().getResource("/locks/directory_counter.py").getPath(),
+                                directory.resolve("successes"));
+        assertEquals("", cluster.shell(script, SHELL).orThrow());
+    }
+
+    /** The kernel copies the bytes into its page before it asks, and Linux 7.3 keeps them there. */
+    @Test
+    void nobodyReadsTheBytesOfARefusedWrite() throws IOException {
+        Path page = Files.writeString(file(1, "page"), "old");
+        b.does("open 3 " + file(2, "page"));
+        assertEquals("old", Files.readString(file(2, "page")));
+        lockDirectory(a, 1, "ex");
+        a.does("open 3 " + file(1, "d").resolve("LOCK"));
+        lockDirectory(b, 2, "ex");
+        assertEquals("EIO", b.ask("write 3 new"));
+        b.does("close 2");
+        assertEquals("old", Files.readString(file(2, "page")));
+        assertEquals("old", Files.readString(page));
+    }
+
     /** flock(1) exits and leaves the lock to the shell, which passes it on to a daemon. */
     @Test
     void theLockOfADirectoryFollowsItsDescriptor() {

@@ -9,8 +9,10 @@ import static org.keelfs.it.system.host.VirtualTime.MS;
 import static org.keelfs.it.system.host.VirtualTime.S;
 
 import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Tag;
 import org.keelfs.base.Errno;
+import org.keelfs.client.api.AttributeChange;
 import org.keelfs.client.api.FileLock.Type;
 import org.keelfs.it.cluster.Tags;
 import org.keelfs.it.system.Simulation;
@@ -185,6 +187,42 @@ final class DirectoryLockScenesTest {
                 assertRefused(() -> second.mkdir("db/again"));
             }
         }
+    }
+
+    /** The second job locks and reads while another job's lock holds up a lease's return. */
+    @Scene("programs=0")
+    void everyIncrementThatSucceedsCounts(Simulation run) {
+        prepare(run);
+        InodeId db = second.inode("db");
+        InodeId log = second.inode("db/log");
+        var size = new AtomicLong(1);
+        Thread late;
+        try (var _ = lock(first, Type.EXCLUSIVE);
+                OpenDirectory beside = lock(MountShell.on(run, 2), Type.UNLOCK)) {
+            assertEquals("0", first.text("db/log"));
+            assertEquals("0", second.text("db/log"));
+            beside.lock(Type.SHARED);
+            late =
+                    Thread.startVirtualThread(
+                            () -> {
+                                VirtualTime.sleep(100 * MS);
+                                try (var open = second.process().openDirectory(db)) {
+                                    open.lock(Type.EXCLUSIVE);
+                                    increment(second, log, size);
+                                } catch (FailedCall refused) {
+                                    assertEquals(Errno.EIO, refused.errno());
+                                }
+                            });
+            increment(first, log, size);
+        }
+        VirtualTime.await(Long.MAX_VALUE, () -> !late.isAlive());
+        assertEquals(size.get(), first.process().stat(log).size());
+    }
+
+    private static void increment(MountShell shell, InodeId file, AtomicLong successes) {
+        long size = shell.process().stat(file).size();
+        shell.process().setAttributes(file, "count", AttributeChange.ofSize(size + 1, 0));
+        successes.incrementAndGet();
     }
 
     @Scene("programs=0")
