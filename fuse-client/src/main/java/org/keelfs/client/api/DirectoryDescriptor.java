@@ -9,4 +9,11 @@ public interface DirectoryDescriptor {
      * descriptor is closed. Never waits.
      */
     FileLock.@Nullable Type flock();
+
+    /**
+     * Whether it only has the same inode number, in another file system. Costs more than a look.
+     */
+    default boolean isForeign() {
+        return false;
+    }
 }

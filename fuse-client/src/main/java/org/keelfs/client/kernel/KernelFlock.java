@@ -1,5 +1,6 @@
 package org.keelfs.client.kernel;
 
+import java.util.Collection;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -7,6 +8,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -100,15 +102,16 @@ public final class KernelFlock {
             unlockedNs = beganNs;
             return Type.UNLOCK;
         }
-        List<Type> locks = locks();
+        List<Type> locks = locksOf(descriptors);
         if (locks.size() < openers.size()) {
             Set<DirectoryDescriptor> found = new LinkedHashSet<>();
             descriptors.stream().filter(this::isOpen).forEach(found::add);
-            if (!find(openers.values().stream(), found, beforeWait)) {
-                boolean _ = find(others.get(), found, beforeWait);
+            find(openers.values().stream(), _ -> true, found, beforeWait);
+            if (found.size() < openers.size()) {
+                find(others.get(), each -> !each.isForeign(), found, beforeWait);
             }
             descriptors = List.copyOf(found);
-            locks = locks();
+            locks = locksOf(found);
         }
         if (locks.contains(Type.EXCLUSIVE) || locks.contains(Type.SHARED)) {
             looksInVain.set(0);
@@ -121,21 +124,25 @@ public final class KernelFlock {
         return locks.isEmpty() && !openers.isEmpty() ? null : Type.UNLOCK;
     }
 
-    private List<Type> locks() {
+    private static List<Type> locksOf(Collection<DirectoryDescriptor> descriptors) {
         return descriptors.stream()
                 .map(DirectoryDescriptor::flock)
                 .filter(Objects::nonNull)
                 .toList();
     }
 
-    /** Adds descriptors until there is one for each handle, and returns whether there is. */
-    private boolean find(
-            Stream<Integer> threads, Set<DirectoryDescriptor> found, Runnable beforeWait) {
+    /** Adds descriptors until there is one for each handle. */
+    private void find(
+            Stream<Integer> threads,
+            Predicate<DirectoryDescriptor> counts,
+            Set<DirectoryDescriptor> found,
+            Runnable beforeWait) {
         for (int thread : threads.distinct().toList()) {
             if (found.size() < openers.size() && thread != 0) {
-                found.addAll(kernel.findDescriptors(thread, directory, beforeWait));
+                kernel.findDescriptors(thread, directory, beforeWait).stream()
+                        .filter(counts)
+                        .forEach(found::add);
             }
         }
-        return found.size() >= openers.size();
     }
 }

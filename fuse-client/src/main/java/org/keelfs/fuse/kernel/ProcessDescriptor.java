@@ -56,12 +56,28 @@ record ProcessDescriptor(int process, String number, String device, InodeId inod
         return "/proc/" + process + "/fd/" + number;
     }
 
+    private String info() throws IOException {
+        Path file = Path.of("/proc/" + process + "/fdinfo/" + number);
+        return Files.readString(file, StandardCharsets.ISO_8859_1);
+    }
+
+    @Override
+    public boolean isForeign() {
+        try {
+            String info = info();
+            return ListedMount.of(Integer.toString(process)).stream()
+                    .filter(mount -> info.contains("\nmnt_id:\t" + mount.id() + "\n"))
+                    .anyMatch(mount -> !mount.mounted().device().equals(device));
+        } catch (IOException _) {
+            return true;
+        }
+    }
+
     @Override
     public FileLock.@Nullable Type flock() {
         String info;
         try {
-            Path file = Path.of("/proc/" + process + "/fdinfo/" + number);
-            info = Files.readString(file, StandardCharsets.ISO_8859_1);
+            info = info();
         } catch (IOException _) {
             return null;
         }
