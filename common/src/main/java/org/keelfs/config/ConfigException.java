@@ -1,6 +1,6 @@
 package org.keelfs.config;
 
-/** A configuration that cannot be used. The message is one line with the file and the setting. */
+/** A setting or an input file that cannot be used. The message is one line with its origin. */
 public final class ConfigException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 

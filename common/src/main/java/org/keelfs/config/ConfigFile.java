@@ -1,23 +1,13 @@
 package org.keelfs.config;
 
-import com.fasterxml.jackson.core.JacksonException;
-import com.fasterxml.jackson.databind.DeserializationFeature;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.cfg.JsonNodeFeature;
 import com.fasterxml.jackson.databind.node.TextNode;
-import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
-import java.io.IOException;
 import java.lang.reflect.RecordComponent;
-import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Printable;
@@ -27,18 +17,17 @@ import org.keelfs.base.Printable;
  * components carry {@link Setting}. The component {@code metadataHost} is the key {@code
  * metadata-host} in the file and {@code KEELFS_METADATA_HOST} in the environment. Options of the
  * command line win over the environment, the environment over the file, and the file over the
- * default. Components are String, int, long, boolean or Path.
+ * default. An empty value counts as none. Components are String, int, long, boolean or Path.
  *
  * <p>A component whose name ends in a unit is a time or a size. Its key has no unit, and its value
  * has one: {@code leaseTermMs} is {@code lease-term: 30s}.
  */
 public final class ConfigFile {
-    /** Keeps numbers as they are written: the racks 1.1 and 1.10 are two. */
-    private static final YAMLMapper YAML =
-            YAMLMapper.builder()
-                    .enable(DeserializationFeature.USE_BIG_DECIMAL_FOR_FLOATS)
-                    .disable(JsonNodeFeature.STRIP_TRAILING_BIGDECIMAL_ZEROES)
-                    .build();
+    /** The spellings of a switch, in any case. */
+    private static final Map<String, Boolean> SWITCH =
+            Map.of(
+                    "true", true, "yes", true, "on", true, "false", false, "no", false, "off",
+                    false);
 
     private static final String COMMAND_LINE = "command line";
 
@@ -46,17 +35,6 @@ public final class ConfigFile {
     private record Given(String origin, String name, String text) {
         ConfigException refused(String problem) {
             return new ConfigException(Printable.of(origin + ": setting '" + name + "'" + problem));
-        }
-    }
-
-    /**
-     * A file, the environment or the command line. {@code naming} turns a key into a name there.
-     */
-    private record Source(String origin, Map<String, String> values, UnaryOperator<String> naming) {
-        @Nullable Given find(SettingKey setting) {
-            String name = naming.apply(setting.key());
-            String text = values.get(name);
-            return text == null ? null : new Given(origin, name, text);
         }
     }
 
@@ -69,7 +47,7 @@ public final class ConfigFile {
 
     /** Reads a file, using the given environment instead of that of the process. */
     public static <T extends Record> T load(Path file, Class<T> type, Map<String, String> env) {
-        return conclude(type, read(file), env, file.toString());
+        return load(file, type, env, Map.of());
     }
 
     /**
@@ -83,9 +61,20 @@ public final class ConfigFile {
             Class<T> type,
             Map<String, String> env,
             Map<String, String> options) {
-        return file == null
-                ? conclude(type, Map.of(), env, options, COMMAND_LINE)
-                : conclude(type, read(file), env, options, file.toString());
+        if (file == null) {
+            return conclude(type, Map.of(), env, options, COMMAND_LINE);
+        }
+        var given = new LinkedHashMap<String, Given>();
+        SettingsYaml.read(file)
+                .forEach(
+                        (key, value) ->
+                                given.put(
+                                        key,
+                                        new Given(
+                                                file + ": line " + value.line(),
+                                                key,
+                                                value.text())));
+        return conclude(type, given, env, options, file.toString());
     }
 
     /**
@@ -95,44 +84,47 @@ public final class ConfigFile {
      */
     public static <T extends Record> T conclude(
             Class<T> type, Map<String, String> given, Map<String, String> env, String origin) {
-        return conclude(type, given, env, Map.of(), origin);
+        var settings = new LinkedHashMap<String, Given>();
+        given.forEach((key, text) -> settings.put(key, new Given(origin, key, text)));
+        return conclude(type, settings, env, Map.of(), origin);
     }
 
     private static <T extends Record> T conclude(
             Class<T> type,
-            Map<String, String> file,
+            Map<String, Given> file,
             Map<String, String> env,
             Map<String, String> options,
             String origin) {
-        List<Source> weakestFirst =
-                List.of(
-                        new Source(origin, file, key -> key),
-                        new Source("environment", env, ConfigFile::environmentName),
-                        new Source(COMMAND_LINE, options, key -> key));
+        for (Given given : file.values()) {
+            if (!hasSetting(type, given.name)) {
+                throw new ConfigException(
+                        Printable.of(given.origin + ": unknown setting '" + given.name + "'"));
+            }
+        }
         RecordComponent[] components = type.getRecordComponents();
-        var unknown = new LinkedHashSet<>(file.keySet());
         Object[] values = new Object[components.length];
         Class<?>[] types = new Class<?>[components.length];
         for (int i = 0; i < components.length; i++) {
             RecordComponent component = components[i];
             types[i] = component.getType();
             var key = SettingKey.of(component);
-            unknown.remove(key.key());
-            Given given = null;
-            for (Source source : weakestFirst) {
-                Given found = source.find(key);
-                given = found == null ? given : found;
-            }
-            if (given == null || given.text.isEmpty()) {
-                given = new Given(origin, key.key(), setting(component).value());
-            }
+            String name = key.key();
+            String variable = environmentName(name);
+            Given given =
+                    Stream.of(
+                                    new Given(COMMAND_LINE, name, options.getOrDefault(name, "")),
+                                    new Given(
+                                            "environment",
+                                            variable,
+                                            env.getOrDefault(variable, "")),
+                                    file.getOrDefault(name, new Given(origin, name, "")))
+                            .filter(each -> !each.text.isEmpty())
+                            .findFirst()
+                            .orElse(new Given(origin, name, setting(component).value()));
             if (given.text.equals(Setting.REQUIRED)) {
                 throw given.refused(" is missing");
             }
             values[i] = convert(component, given, key.unit());
-        }
-        if (!unknown.isEmpty()) {
-            throw new ConfigException(origin + ": unknown setting '" + unknown.getFirst() + "'");
         }
         return construct(type, types, values, origin);
     }
@@ -205,33 +197,8 @@ public final class ConfigFile {
 
     /** The settings in a file, by key, without defaults. Throws {@link ConfigException}. */
     public static Map<String, String> read(Path file) {
-        JsonNode root;
-        try {
-            root = YAML.readTree(Files.readString(file));
-        } catch (NoSuchFileException e) {
-            throw new ConfigException(file + ": no such configuration file");
-        } catch (JacksonException e) {
-            String problem = e.getOriginalMessage().lines().findFirst().orElse("");
-            throw new ConfigException(file + ": not YAML: " + problem);
-        } catch (IOException e) {
-            throw new ConfigException(file + ": cannot be read: " + e.getMessage());
-        }
         Map<String, String> settings = new LinkedHashMap<>();
-        if (root == null || root.isMissingNode() || root.isNull()) {
-            return settings;
-        }
-        if (!root.isObject()) {
-            throw new ConfigException(file + ": expected 'setting: value' lines");
-        }
-        for (Map.Entry<String, JsonNode> field : root.properties()) {
-            if (!field.getValue().isValueNode()) {
-                throw new ConfigException(
-                        file + ": setting '" + field.getKey() + "' must be a single value");
-            }
-            // A line may have no value: `config describe` prints an empty text like this.
-            JsonNode value = field.getValue();
-            settings.put(field.getKey(), value.isNull() ? "" : value.asText());
-        }
+        SettingsYaml.read(file).forEach((key, value) -> settings.put(key, value.text()));
         return settings;
     }
 
@@ -246,16 +213,18 @@ public final class ConfigFile {
                 long number = inRange(given, unit, setting(component));
                 return type == int.class ? (Object) Math.toIntExact(number) : (Object) number;
             } else if (type == boolean.class) {
-                if (!text.equals("true") && !text.equals("false")) {
-                    throw new IllegalArgumentException("neither true nor false");
+                Boolean on = SWITCH.get(text.toLowerCase(Locale.ROOT));
+                if (on == null) {
+                    throw given.refused(": '" + text + "' is neither true nor false");
                 }
-                return text.equals("true");
+                return on;
             } else if (type == Path.class) {
                 return Path.of(text);
             }
+        } catch (NumberFormatException _) {
+            throw given.refused(": '" + text + "' is not a whole decimal number");
         } catch (IllegalArgumentException e) {
-            throw given.refused(
-                    ": " + (unit == null ? "bad value '" + text + "'" : e.getMessage()));
+            throw given.refused(": " + e.getMessage());
         }
         throw new IllegalStateException("no settings of " + type);
     }
@@ -264,8 +233,10 @@ public final class ConfigFile {
         if (choices.isEmpty()) {
             return given.text;
         }
-        // YAML reads a bare on as true, and a bare off as false.
-        String word = Map.of("true", "on", "false", "off").getOrDefault(given.text, given.text);
+        String word = given.text.toLowerCase(Locale.ROOT);
+        if (SWITCH.get(word) instanceof Boolean on) {
+            word = on ? "on" : "off";
+        }
         if (!choices.contains(word)) {
             throw given.refused(
                     " must be one of " + String.join(", ", choices) + ", not " + given.text);

@@ -39,6 +39,16 @@ public final class SecretFile {
         return configured.endsWith(FIRST_PASSWORD) && Files.exists(own) ? own : configured;
     }
 
+    /** Reads a password or a key. Throws {@link ConfigException} if others can read it too. */
+    public static SecretText read(Path file) throws IOException {
+        requirePrivate(file);
+        SecretText text = SecretText.read(file);
+        if (text.readings().isEmpty()) {
+            throw new ConfigException("no password in " + file);
+        }
+        return text;
+    }
+
     /**
      * Rejects a file that the group or others can read. Pipes are accepted. So is a missing file,
      * because the attempt to read it gives a better message.

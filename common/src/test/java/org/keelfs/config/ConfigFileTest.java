@@ -5,6 +5,8 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
@@ -12,6 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class ConfigFileTest {
     record Sample(
@@ -80,7 +83,16 @@ class ConfigFileTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"1.5G, 1536", "10Gi, 10240", "0.5gib, 512", "1.2G, 1229", "2048Ki, 2"})
+    @CsvSource({
+        "1.5G, 1536",
+        "10Gi, 10240",
+        "0.5gib, 512",
+        "1.2G, 1229",
+        "2048Ki, 2",
+        "10GB, 10240",
+        "10.0 GiB, 10240",
+        "64 mb, 64"
+    })
     void aSizeMayHaveAFractionOrABinarySuffix(String size, int mib) throws IOException {
         assertEquals(
                 mib, ConfigFile.load(file("cache: " + size), Measured.class, Map.of()).cacheMib());
@@ -117,7 +129,7 @@ class ConfigFileTest {
                 assertThrows(
                         ConfigException.class,
                         () -> ConfigFile.load(file, Measured.class, Map.of()));
-        assertEquals(file + ": setting " + message, e.getMessage());
+        assertEquals(file + ": line 1: setting " + message, e.getMessage());
     }
 
     @Test
@@ -168,7 +180,8 @@ class ConfigFileTest {
         var e =
                 assertThrows(
                         ConfigException.class, () -> ConfigFile.load(file, Sample.class, Map.of()));
-        assertEquals(file + ": setting 'port' must be 1 to 65535, not 99999", e.getMessage());
+        assertEquals(
+                file + ": line 1: setting 'port' must be 1 to 65535, not 99999", e.getMessage());
     }
 
     @Test
@@ -193,5 +206,75 @@ class ConfigFileTest {
         assertEquals(
                 "command line: setting 'relay' must be one of auto, on, off, not x",
                 refused.getMessage());
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"007", "010", "no", "On", "1e3", "0x1F", "1_000", "+1", "1:30", ".inf"})
+    void aTextIsTakenAsItIsWritten(String text) throws IOException {
+        var config =
+                ConfigFile.load(file("port: 07440\nlisten-host: " + text), Sample.class, Map.of());
+        assertEquals(text, config.listenHost());
+        assertEquals(7440, config.port());
+    }
+
+    @ParameterizedTest
+    @CsvSource({"yes, true", "On, true", "TRUE, true", "No, false", "off, false"})
+    void aSwitchHasTheSpellingsOfYamlEverywhere(String word, boolean value) throws IOException {
+        Path file = file("port: 7\nverbose: " + word);
+        assertEquals(value, ConfigFile.load(file, Sample.class, Map.of()).verbose());
+        var env = Map.of("KEELFS_VERBOSE", word);
+        assertEquals(value, ConfigFile.load(file("port: 7"), Sample.class, env).verbose());
+        assertEquals(
+                value ? "on" : "off",
+                ConfigFile.load(file("relay: " + word), Choice.class, Map.of()).relay());
+    }
+
+    @Test
+    void anEmptyVariableOrOptionLeavesTheValueOfTheFile() throws IOException {
+        Path file = file("port: 7\nverbose: true");
+        assertTrue(ConfigFile.load(file, Sample.class, Map.of("KEELFS_VERBOSE", "")).verbose());
+        assertTrue(ConfigFile.load(file, Sample.class, Map.of(), Map.of("verbose", "")).verbose());
+    }
+
+    @Test
+    void aFileFromAWindowsEditorIsRead() throws IOException {
+        Path file = file("\uFEFF---\r\nport: 7 \r\nstore: 'd\u00e9'\r\n\r\n");
+        assertEquals(Map.of("port", "7", "store", "d\u00e9"), ConfigFile.read(file));
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            textBlock =
+                    """
+        port: 7;verbose: true;verbose: false | line 3: setting 'verbose' is already in line 2
+        port: 7;---;verbose: true | line 3: a second YAML document
+        port: &p 7;listen-host: *p | line 2: setting 'listen-host' is a YAML alias
+        port: 7;listen-host: !prod | line 2: setting 'listen-host' is a YAML alias
+        port: 7;listen-host: null | line 2: setting 'listen-host' is ambiguous
+        port: 7;;prot: 7 | line 3: unknown setting 'prot'
+        port: 7;store: [a] | line 2: setting 'store' must be a single value
+        port: 7;store: a: b | line 2: not YAML
+        port: 7;verbose: maybe | line 2: setting 'verbose': 'maybe' is neither true nor false
+        port: 0x10 | line 1: setting 'port': '0x10' is not a whole decimal number
+        port: 7;store: caf\u00e9 | line 2: not UTF-8
+        """)
+    void aRefusalNamesTheLineAndTheCause(String lines, String start) throws IOException {
+        Path file =
+                Files.writeString(file(""), lines.replace(';', '\n'), StandardCharsets.ISO_8859_1);
+        var e =
+                assertThrows(
+                        ConfigException.class, () -> ConfigFile.load(file, Sample.class, Map.of()));
+        assertTrue(String.valueOf(e.getMessage()).startsWith(file + ": " + start), e::getMessage);
+    }
+
+    @Test
+    void aHugeFileIsRefused() throws IOException {
+        Path file = file("");
+        try (var sparse = new RandomAccessFile(file.toFile(), "rw")) {
+            sparse.setLength(8 << 20);
+        }
+        var e = assertThrows(ConfigException.class, () -> ConfigFile.read(file));
+        assertEquals(file + " has more than 1M", e.getMessage());
     }
 }

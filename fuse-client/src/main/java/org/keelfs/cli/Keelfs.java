@@ -53,6 +53,7 @@ public class Keelfs {
         commandLine.setExecutionStrategy(Keelfs::runLast);
         commandLine.setParameterExceptionHandler(ErrorPrinter::onUsage);
         commandLine.setExecutionExceptionHandler(ErrorPrinter::onExecution);
+        commandLine.setExpandAtFiles(false);
         commandLine.setCaseInsensitiveEnumValuesAllowed(true);
         return commandLine;
     }

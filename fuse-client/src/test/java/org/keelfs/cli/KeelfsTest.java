@@ -128,8 +128,65 @@ final class KeelfsTest {
                 () -> onlyErrorLine());
     }
 
+    @Test
+    void anArgumentThatBeginsWithAnAtSignIsNotReadFromAFile() throws Exception {
+        String target = "@" + Files.writeString(temp.resolve("latest"), "/victim");
+        var put = Keelfs.commandLine("put").parseArgs("put", "f", target).subcommand();
+        assertEquals(target, put.matchedPositionalValue(1, ""));
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "2025-03-01",
+                "2025-03-01 00:00",
+                "2025-03-01T00:00:00Z",
+                "2025-03-01T01:00+01:00"
+            })
+    void theAuditLogIsSearchedFromADate(String date) {
+        var audit =
+                Keelfs.commandLine("audit")
+                        .parseArgs("audit", "show", "--since", date)
+                        .subcommand();
+        assertEquals(1_740_787_200_000L, audit.subcommand().matchedOptionValue("--since", 0L));
+    }
+
+    @Test
+    void thePeriodsOfAScheduleAreTimesLikeAnyOther() {
+        var snapshot =
+                Keelfs.commandLine("snapshot")
+                        .parseArgs("snapshot", "schedule", "--keep", "5min:3, 1h30m:2, 1w:4")
+                        .subcommand();
+        assertEquals("5m:3,90m:2,7d:4", snapshot.subcommand().matchedOptionValue("--keep", ""));
+    }
+
     @Nested
     final class BadCommandLines {
+        @ParameterizedTest
+        @ValueSource(strings = {"mkdir \"a\"", "mkdir 'a b'", "rename a b/\"c\"", "mkdir caf\351"})
+        void aBatchWithQuotesOrInAnotherEncodingIsRefusedWithTheLine(String line) throws Exception {
+            Path batch = temp.resolve("batch");
+            Files.writeString(
+                    batch, "\357\273\277mkdir it's \r\n" + line, StandardCharsets.ISO_8859_1);
+            assertEquals(
+                    ExitCode.USAGE,
+                    Keelfs.run("batch", batch.toString(), "--dir", temp.toString()));
+            assertTrue(
+                    onlyErrorLine().matches(".*line 2: (quotes|not UTF-8).*"),
+                    () -> onlyErrorLine());
+        }
+
+        @ParameterizedTest
+        @ValueSource(strings = {"two\nlines", "caf\351 au lait", "a blank follows \n"})
+        void aNewVolumeNeedsAPasswordThatCanBeTyped(String password) throws Exception {
+            Path file =
+                    Files.writeString(temp.resolve("pass"), password, StandardCharsets.ISO_8859_1);
+            Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-------"));
+            String line = "volume create v --dir %s --password-file %s".formatted(temp, file);
+            assertEquals(ExitCode.USAGE, Keelfs.run(line.split(" ", -1)));
+            assertTrue(onlyErrorLine().contains(file + ": line "), () -> onlyErrorLine());
+        }
+
         @ParameterizedTest
         @ValueSource(
                 strings = {
@@ -180,6 +237,9 @@ final class KeelfsTest {
                     "fsck --from-one-replica",
                     "node maintenance one --for ever",
                     "bench /tmp --files 0",
+                    "audit show --since 01/02/2025",
+                    "audit show --since 2025-02-30",
+                    "audit verify --since 2999-01-01",
                     "config describe nothing"
                 })
         void endWithTwoAndOneLine(String line) {

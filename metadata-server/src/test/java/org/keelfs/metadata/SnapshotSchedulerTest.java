@@ -178,6 +178,7 @@ final class SnapshotSchedulerTest {
     @Test
     void aLimitedHostNeitherSetsNorSeesIt() throws IOException {
         assertEquals(Errno.EINVAL.number(), change(admin, keep("1h:255")).getErrno());
+        assertEquals(Errno.EINVAL.number(), change(admin, keep("1h:24,1d:30,1m:12")).getErrno());
         assertEquals(0, change(admin, keep("1d:3")).getErrno());
         RpcClient limited =
                 TestUsers.mount(

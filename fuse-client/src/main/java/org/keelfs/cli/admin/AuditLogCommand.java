@@ -1,13 +1,11 @@
 package org.keelfs.cli.admin;
 
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 import org.keelfs.audit.AuditLine;
 import org.keelfs.base.Plural;
 import org.keelfs.base.Poll;
@@ -34,10 +32,6 @@ import picocli.CommandLine.Option;
         description = "Shows and verifies the audit log: who did what, when, and with what result.",
         subcommands = {AuditLogCommand.Show.class, AuditLogCommand.Verify.class})
 public final class AuditLogCommand {
-    private static long sinceMs(@Nullable Duration since) {
-        return since == null ? 0 : System.currentTimeMillis() - since.toMillis();
-    }
-
     @Command(
             name = "show",
             description = {
@@ -68,9 +62,9 @@ public final class AuditLogCommand {
         @Option(
                 names = "--since",
                 paramLabel = "TIME",
-                converter = UnitOptions.Time.class,
-                description = "Only entries of this last time, as 30m, 2h or 7d.")
-        @Nullable Duration since;
+                converter = UnitOptions.Since.class,
+                description = "Only entries since this age or UTC date, such as 2h or 2026-03-31.")
+        long sinceMs;
 
         @Option(names = "--follow", description = "Keep printing new entries until interrupted.")
         boolean follow;
@@ -85,10 +79,7 @@ public final class AuditLogCommand {
                         "--path is a path within a volume: /DIRECTORY or VOLUME:/DIRECTORY");
             }
             var request =
-                    AuditReadRequest.newBuilder()
-                            .setUser(user)
-                            .setPath(path)
-                            .setSinceMs(sinceMs(since));
+                    AuditReadRequest.newBuilder().setUser(user).setPath(path).setSinceMs(sinceMs);
             Function<? super AuditLine, String> format =
                     json.isSet() ? JsonOutput.lines() : (AuditLine line) -> text(line);
             try (var server = admin.connect()) {
@@ -161,13 +152,13 @@ public final class AuditLogCommand {
         @Option(
                 names = "--since",
                 paramLabel = "TIME",
-                converter = UnitOptions.Time.class,
-                description = "Ignore findings in records older than this age, such as 2h or 7d.")
-        @Nullable Duration since;
+                converter = UnitOptions.Since.class,
+                description = "Ignore findings in records before this age or UTC date.")
+        long sinceMs;
 
         @Override
         public Integer call() throws Exception {
-            var request = AuditVerifyRequest.newBuilder().setSinceMs(sinceMs(since));
+            var request = AuditVerifyRequest.newBuilder().setSinceMs(sinceMs);
             long entries = 0;
             long findings = 0;
             List<String> listed = new ArrayList<>();

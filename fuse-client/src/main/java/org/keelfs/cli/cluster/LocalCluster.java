@@ -220,9 +220,9 @@ final class LocalCluster {
      *
      * @param given the file that the user named, or null for that of this directory
      */
-    Path password(@Nullable String given) throws IOException {
+    Path password(@Nullable Path given) throws IOException {
         if (given != null) {
-            Path file = Path.of(given).toAbsolutePath().normalize();
+            Path file = given.toAbsolutePath().normalize();
             if (!Files.isReadable(file)) {
                 throw new CliException(
                         ExitCode.NOT_FOUND,

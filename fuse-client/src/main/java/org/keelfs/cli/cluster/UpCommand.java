@@ -10,6 +10,7 @@ import java.util.concurrent.Callable;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Poll;
+import org.keelfs.cli.host.PasswordFile;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import picocli.CommandLine;
@@ -121,7 +122,7 @@ public final class UpCommand implements Callable<Integer> {
         cluster.requireOwnStores();
         cluster.makeDirectories();
         cluster.remember(size);
-        Path password = cluster.password(System.getenv("KEELFS_PASSWORD_FILE"));
+        Path password = cluster.password(PasswordFile.ofEnvironment());
         cluster.makeCertificates(
                 servers, IntStream.rangeClosed(1, size.nodes()).mapToObj(i -> "node" + i).toList());
         cluster.configure(servers, size, racks);
@@ -206,7 +207,7 @@ public final class UpCommand implements Callable<Integer> {
     /** Runs {@code down}. The handler of the root command prints a failure as one line. */
     private int down(Path dir) {
         CommandLine root = Objects.requireNonNull(spec).root().commandLine();
-        var down = new CommandLine(new DownCommand());
+        var down = new CommandLine(new DownCommand()).setExpandAtFiles(false);
         down.setExecutionExceptionHandler(root.getExecutionExceptionHandler());
         return down.execute("--dir", dir.toString());
     }

@@ -4,13 +4,16 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.Locale;
 import java.util.concurrent.Callable;
-import org.keelfs.base.Printable;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.keelfs.audit.AuditTexts;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.Table;
 import org.keelfs.cli.session.VolumePath;
 import org.keelfs.cli.session.VolumeSession;
+import org.keelfs.client.volume.EntryPath;
 import org.keelfs.client.volume.VolumeFiles;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.FileType;
@@ -59,9 +62,9 @@ public final class LsCommand implements Callable<Integer> {
                             .left("TIME", "NAME");
             for (VolumeFiles.Listed each : session.files().list(path)) {
                 if (withAttributes) {
-                    add(table, each.name(), each.attributes());
+                    add(table, escaped(each), each.attributes());
                 } else {
-                    System.out.println(Printable.of(each.name()));
+                    System.out.println(escaped(each));
                 }
             }
             table.rows().forEach(System.out::println);
@@ -69,10 +72,17 @@ public final class LsCommand implements Callable<Integer> {
         return ExitCode.OK;
     }
 
+    /** A file that was listed by itself has its path as its name. */
+    private static String escaped(VolumeFiles.Listed each) {
+        return Stream.of(each.raw().split("/", -1))
+                .map(name -> AuditTexts.name(EntryPath.bytes(name)))
+                .collect(Collectors.joining("/"));
+    }
+
     private static Row row(VolumeFiles.Listed each) {
         Attributes attributes = each.attributes();
         return new Row(
-                String.valueOf(each.name()),
+                escaped(each),
                 attributes.type().name().toLowerCase(Locale.ROOT),
                 attributes.mode(),
                 attributes.size(),

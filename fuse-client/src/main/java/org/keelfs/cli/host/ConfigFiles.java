@@ -168,11 +168,11 @@ public record ConfigFiles(InstallPaths paths) {
     private static String withSetting(String text, String key, String value) throws IOException {
         String changed = text.stripTrailing() + "\n" + key + ": " + value + "\n";
         try (JsonParser parser = new YAMLFactory().createParser(text)) {
-            // If the key appears twice, the last value applies, as in ConfigFile.
             for (JsonToken token = parser.nextToken(); token != null; token = parser.nextToken()) {
                 if (token.isScalarValue() && key.equals(parser.currentName())) {
+                    String head = text.substring(0, index(text, parser.currentTokenLocation()));
                     changed =
-                            text.substring(0, index(text, parser.currentTokenLocation()))
+                            (head.endsWith(":") ? head + " " : head)
                                     + value
                                     + text.substring(index(text, parser.currentLocation()));
                 }

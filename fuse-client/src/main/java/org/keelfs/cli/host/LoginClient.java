@@ -4,10 +4,12 @@ import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.security.cert.X509Certificate;
+import java.util.Iterator;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.config.SecretText;
 import org.keelfs.crypto.LoginSecret;
 import org.keelfs.crypto.OneTimeSecret;
 import org.keelfs.join.JoinToken;
@@ -59,7 +61,26 @@ public record LoginClient(LoginToken token) {
 
     /** Prompts for the user's password or reads it from a file, and fetches the wallet. */
     public OpenWallet open(@Nullable Path passwordFile) throws IOException, InterruptedException {
-        return open(secretOf(SecretInput.read(passwordFile, "password of " + token.user())));
+        return unlock(SecretInput.read(passwordFile, "password of " + token.user()), this::open);
+    }
+
+    private interface Attempt {
+        OpenWallet with(LoginSecret password) throws IOException, InterruptedException;
+    }
+
+    /** Tries the {@link SecretText#readings} of a password until the server accepts one. */
+    private OpenWallet unlock(SecretText password, Attempt attempt)
+            throws IOException, InterruptedException {
+        Iterator<byte[]> readings = password.readings().iterator();
+        while (true) {
+            try {
+                return attempt.with(secretOf(readings.next()));
+            } catch (CliException e) {
+                if (e.code() != ExitCode.REFUSED || !readings.hasNext()) {
+                    throw e;
+                }
+            }
+        }
     }
 
     /**
@@ -118,9 +139,9 @@ public record LoginClient(LoginToken token) {
     }
 
     /** Logs in with the user's password, and returns the wallet. */
-    public OpenWallet logIn(LoginSecret password, LoginFiles files)
+    public OpenWallet logIn(SecretText password, LoginFiles files)
             throws IOException, InterruptedException {
-        return logIn(request(password), password, files);
+        return unlock(password, secret -> logIn(request(secret), secret, files));
     }
 
     /** Sets the user's first password, and logs in. */

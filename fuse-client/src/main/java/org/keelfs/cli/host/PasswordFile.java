@@ -4,12 +4,9 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Arrays;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.AtomicFile;
-import org.keelfs.cli.output.CliException;
-import org.keelfs.cli.output.ExitCode;
 import org.keelfs.config.SecretFile;
 import org.keelfs.crypto.GeneratedPassword;
 
@@ -25,9 +22,11 @@ public final class PasswordFile {
         return Objects.requireNonNullElse(ofEnvironment(), paths.password());
     }
 
-    /** Returns the file named by KEELFS_PASSWORD_FILE, or null if the variable is not set. */
+    /**
+     * Returns the file named by KEELFS_PASSWORD_FILE, or null if the variable is unset or empty.
+     */
     public static @Nullable Path ofEnvironment() {
-        return System.getenv("KEELFS_PASSWORD_FILE") instanceof String named
+        return System.getenv("KEELFS_PASSWORD_FILE") instanceof String named && !named.isEmpty()
                 ? Path.of(named)
                 : null;
     }
@@ -40,19 +39,8 @@ public final class PasswordFile {
         }
     }
 
-    /** Returns the password in a file, without the line end. */
+    /** Returns the password or key in a file. */
     public static byte[] read(Path file) throws IOException {
-        SecretFile.requirePrivate(file);
-        byte[] bytes = Files.readAllBytes(file);
-        int length = bytes.length;
-        while (length > 0 && (bytes[length - 1] == '\n' || bytes[length - 1] == '\r')) {
-            length--;
-        }
-        if (length == 0) {
-            throw new CliException(ExitCode.USAGE, "no password in " + file);
-        }
-        byte[] password = Arrays.copyOf(bytes, length);
-        Arrays.fill(bytes, (byte) 0);
-        return password;
+        return SecretFile.read(file).secret();
     }
 }

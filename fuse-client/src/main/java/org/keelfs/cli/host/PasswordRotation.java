@@ -3,7 +3,6 @@ package org.keelfs.cli.host;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -22,6 +21,8 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.AtomicFile;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.config.SecretFile;
+import org.keelfs.config.SecretText;
 
 /**
  * Replaces the password in a file in such a way that an interrupted command cannot lose a password.
@@ -32,9 +33,6 @@ import org.keelfs.cli.output.ExitCode;
 public final class PasswordRotation implements AutoCloseable {
     /** The minimum length that NIST SP 800-63B sets for a user-chosen password. */
     private static final int BYTES_MIN = 8;
-
-    /** The encrypted password must fit into the 4 KiB that an invitation has for it. */
-    private static final int BYTES_MAX = 4_000;
 
     private static final DateTimeFormatter TIME =
             DateTimeFormatter.ofPattern("yyyyMMdd'T'HHmmss.SSS'Z'", Locale.ROOT)
@@ -109,11 +107,10 @@ public final class PasswordRotation implements AutoCloseable {
         }
     }
 
-    /** Returns whether a file contains this password, ignoring the line ending. */
+    /** Returns whether a file contains this password. */
     static boolean holds(Path file, byte[] password) throws IOException {
-        return new String(Files.readAllBytes(file), StandardCharsets.UTF_8)
-                .strip()
-                .equals(new String(password, StandardCharsets.UTF_8).strip());
+        return SecretText.read(file).readings().stream()
+                .anyMatch(each -> Arrays.equals(each, password));
     }
 
     /** Returns the archived earlier passwords of a password file, as a list of files. */
@@ -158,18 +155,13 @@ public final class PasswordRotation implements AutoCloseable {
         return readDurably(file);
     }
 
-    /** Reads a new password, and syncs its file. Refuses a password that a mount could not read. */
+    /** Reads a new password, and syncs its file. */
     public static byte[] readDurably(Path file) throws IOException {
-        byte[] password = PasswordFile.read(file);
-        String text = new String(password, StandardCharsets.UTF_8);
-        if (password.length < BYTES_MIN
-                || password.length > BYTES_MAX
-                || text.lines().count() > 1
-                || !Arrays.equals(password, text.getBytes(StandardCharsets.UTF_8))) {
+        byte[] password = SecretFile.read(file).newPassword();
+        if (password.length < BYTES_MIN) {
             throw new CliException(
                     ExitCode.USAGE,
-                    "%s must have one line of UTF-8, with %d to %d bytes"
-                            .formatted(file, BYTES_MIN, BYTES_MAX));
+                    "%s: a password has at least %d bytes".formatted(file, BYTES_MIN));
         }
         if (Files.isRegularFile(file)) {
             AtomicFile.fsync(file);

@@ -12,6 +12,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.config.SecretFile;
+import org.keelfs.config.SecretText;
 import org.keelfs.crypto.TypedSecrets;
 
 /**
@@ -37,7 +38,7 @@ public final class SecretInput {
      *     if there is no terminal
      * @param what name of the secret, for the prompt
      */
-    public static byte[] read(@Nullable Path file, String what) throws IOException {
+    public static SecretText read(@Nullable Path file, String what) throws IOException {
         Console terminal = System.console();
         byte[] line;
         boolean isInput = file == null || file.toString().equals("-");
@@ -52,10 +53,11 @@ public final class SecretInput {
                 line = firstLine(in);
             }
         }
-        if (line.length == 0) {
+        var text = new SecretText(file == null || isInput ? "the input" : file.toString(), line);
+        if (text.readings().isEmpty()) {
             throw new CliException(ExitCode.USAGE, "no " + what + " was given");
         }
-        return line;
+        return text;
     }
 
     /** Returns the token given on the command line, or else reads it with {@link #read}. */
@@ -65,7 +67,7 @@ public final class SecretInput {
         }
         return given != null
                 ? given
-                : new String(read(file, "token"), StandardCharsets.UTF_8).strip();
+                : new String(read(file, "token").secret(), StandardCharsets.UTF_8).strip();
     }
 
     /** Reads a new password. On a terminal, the user must type it twice. */
@@ -88,7 +90,10 @@ public final class SecretInput {
         }
         return typed.length == 0
                 ? generatedPassword()
-                : checked(new String(typed).getBytes(StandardCharsets.UTF_8), null);
+                : checked(
+                        new SecretText(
+                                "the input", new String(typed).getBytes(StandardCharsets.UTF_8)),
+                        null);
     }
 
     /** Generates a random login password, and prints it before the caller sets it. */
@@ -102,7 +107,8 @@ public final class SecretInput {
         return password.getBytes(StandardCharsets.US_ASCII);
     }
 
-    private static byte[] checked(byte[] password, @Nullable Path file) throws IOException {
+    private static byte[] checked(SecretText text, @Nullable Path file) throws IOException {
+        byte[] password = text.newPassword();
         if (password.length < PASSWORD_BYTES_MIN) {
             throw new CliException(
                     ExitCode.USAGE,
@@ -110,7 +116,7 @@ public final class SecretInput {
         }
         if (file == null
                 && System.console() != null
-                && !Arrays.equals(password, read(null, "repeated password"))) {
+                && !Arrays.equals(password, read(null, "repeated password").secret())) {
             throw new CliException(ExitCode.USAGE, "the two passwords differ");
         }
         return password;

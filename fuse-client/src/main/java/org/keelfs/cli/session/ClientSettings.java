@@ -62,7 +62,8 @@ public final class ClientSettings {
         // A login has no settings file, so take the rack from the host, which may have specified
         // one when it joined.
         Path host = InstallPaths.of(null).client();
-        if (Files.isReadable(host) && System.getenv(ConfigFile.environmentName("rack")) == null) {
+        if (Files.isReadable(host)
+                && System.getenv().getOrDefault(ConfigFile.environmentName("rack"), "").isEmpty()) {
             settings.set("rack", ConfigFiles.setting(host, "rack"));
         }
         return settings;

@@ -1,6 +1,14 @@
 package org.keelfs.cli.session;
 
 import java.time.Duration;
+import java.time.Instant;
+import java.time.OffsetDateTime;
+import java.time.format.DateTimeFormatter;
+import java.time.format.DateTimeFormatterBuilder;
+import java.time.format.DateTimeParseException;
+import java.time.format.ResolverStyle;
+import java.time.temporal.ChronoField;
+import java.util.Locale;
 import org.keelfs.base.FsException;
 import org.keelfs.config.Quantity;
 import org.keelfs.model.ErasureCode;
@@ -22,6 +30,43 @@ public final class UnitOptions {
         }
     }
 
+    /**
+     * A moment in the past, in milliseconds since 1970: an age such as {@code 2h}, or an ISO date
+     * with an optional time and offset. Without an offset it is in UTC, like the times that
+     * commands print.
+     */
+    public static final class Since implements ITypeConverter<Long> {
+        private static final DateTimeFormatter DATE =
+                new DateTimeFormatterBuilder()
+                        .append(DateTimeFormatter.ISO_LOCAL_DATE)
+                        .appendPattern("[['T'][ ]HH:mm[:ss")
+                        .appendFraction(ChronoField.NANO_OF_SECOND, 0, 9, true)
+                        .appendPattern("][XXX]]")
+                        .parseDefaulting(ChronoField.HOUR_OF_DAY, 0)
+                        .parseDefaulting(ChronoField.OFFSET_SECONDS, 0)
+                        .toFormatter(Locale.ROOT)
+                        .withResolverStyle(ResolverStyle.STRICT);
+
+        @Override
+        public Long convert(String text) {
+            Instant now = Instant.now();
+            if (!text.matches("[0-9]+[-/.][0-9]+[-/.].*")) {
+                return now.minus(new Time().convert(text)).toEpochMilli();
+            }
+            try {
+                Instant since = OffsetDateTime.parse(text, DATE).toInstant();
+                if (since.isAfter(now)) {
+                    throw new TypeConversionException(since + " is in the future");
+                }
+                return Math.max(0, since.toEpochMilli());
+            } catch (DateTimeParseException _) {
+                throw new TypeConversionException(
+                        "'%s' is not a date such as 2026-03-31 or 2026-03-31T14:00+02:00"
+                                .formatted(text));
+            }
+        }
+    }
+
     /** Bytes per second, such as {@code 200M}. */
     public static final class Rate implements ITypeConverter<Long> {
         @Override
@@ -34,7 +79,7 @@ public final class UnitOptions {
     public static final class Age implements ITypeConverter<Long> {
         @Override
         public Long convert(String text) {
-            return text.matches("0[smhd]?") ? 0 : parse(Quantity.TIME, text, "3650d");
+            return parseOrZero(Quantity.TIME, text, "3650d");
         }
     }
 
@@ -42,7 +87,7 @@ public final class UnitOptions {
     public static final class PartSize implements ITypeConverter<Long> {
         @Override
         public Long convert(String text) {
-            return text.matches("(?i)0(B|[KMGT](iB?)?)?") ? 0 : parse(Quantity.SIZE, text, "64M");
+            return parseOrZero(Quantity.SIZE, text, "64M");
         }
     }
 
@@ -78,16 +123,20 @@ public final class UnitOptions {
         return Math.toIntExact(value / unit);
     }
 
-    /**
-     * Parses a positive quantity. The upper bound keeps the server's sums and conversions to
-     * nanoseconds from overflowing.
-     */
     private static long parse(Quantity quantity, String text, String max) {
+        long value = parseOrZero(quantity, text, max);
+        if (value == 0) {
+            throw new TypeConversionException("'%s' must be above 0".formatted(text));
+        }
+        return value;
+    }
+
+    /** The upper bound keeps the server's sums and conversions to nanoseconds from overflowing. */
+    private static long parseOrZero(Quantity quantity, String text, String max) {
         try {
-            long value = quantity.parse(text);
-            if (value == 0 || value > quantity.parse(max)) {
-                throw new TypeConversionException(
-                        "'%s' must be above 0 and at most %s".formatted(text, max));
+            long value = text.equals("0") ? 0 : quantity.parse(text);
+            if (value > quantity.parse(max)) {
+                throw new TypeConversionException("'%s' must be at most %s".formatted(text, max));
             }
             return value;
         } catch (IllegalArgumentException e) {

@@ -4,8 +4,10 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.audit.AuditTexts;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Printable;
@@ -146,13 +148,31 @@ public record VolumePath(List<Name> names, @Nullable VolumeMount mount) {
         return names.stream().map(Name::toString).collect(Collectors.joining("/", "/", ""));
     }
 
+    /** A path from the root of a volume, with escapes that tell any two paths apart. */
+    public static String escaped(List<Name> names) {
+        return names.stream()
+                .map(name -> AuditTexts.name(name.bytes()))
+                .collect(Collectors.joining("/", "/", ""));
+    }
+
     /** Formats another path of this volume in the same form as the user gave this one. */
     public String show(List<Name> other) {
-        String text = text(other);
+        return show(other, VolumePath::text);
+    }
+
+    /** Formats another path like {@link #show(List)}, with its names {@link #escaped}. */
+    public String showEscaped(List<Name> other) {
+        return show(other, VolumePath::escaped);
+    }
+
+    private String show(List<Name> other, Function<List<Name>, String> format) {
+        String text = format.apply(other);
         if (mount == null) {
             return text;
         }
-        String root = mount.root().toString().replaceFirst("/$", "");
+        String root =
+                format.apply(VolumeFiles.components(mount.root().toString()))
+                        .replaceFirst("/$", "");
         return (text + "/").startsWith(root + "/")
                 ? (mount.point() + text.substring(root.length())).replaceFirst("(?<=.)/$", "")
                 : mount.volume() + ":" + text;

@@ -10,7 +10,6 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CancellationException;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.base.Printable;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
@@ -61,8 +60,8 @@ final class DiffCommand implements Callable<Integer> {
             return new ListedChange(
                     change.inode().value(),
                     change.type().name().toLowerCase(Locale.ROOT),
-                    change.before().stream().map(VolumePath::text).toList(),
-                    change.after().stream().map(VolumePath::text).toList(),
+                    change.before().stream().map(VolumePath::escaped).toList(),
+                    change.after().stream().map(VolumePath::escaped).toList(),
                     change.attributes(),
                     change.contents(),
                     change.moved());
@@ -118,7 +117,7 @@ final class DiffCommand implements Callable<Integer> {
         return paths.stream()
                 .map(
                         path ->
-                                VolumePath.text(path)
+                                VolumePath.escaped(path)
                                         + (change.type() == FileType.DIRECTORY && !path.isEmpty()
                                                 ? "/"
                                                 : ""))
@@ -126,6 +125,6 @@ final class DiffCommand implements Callable<Integer> {
     }
 
     private static void print(String what, String paths) {
-        System.out.println("%-10s %s".formatted(what, Printable.of(paths)));
+        System.out.println("%-10s %s".formatted(what, paths));
     }
 }

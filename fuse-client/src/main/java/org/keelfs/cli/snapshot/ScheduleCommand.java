@@ -3,17 +3,21 @@ package org.keelfs.cli.snapshot;
 import java.nio.charset.StandardCharsets;
 import java.util.Objects;
 import java.util.concurrent.Callable;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Printable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
+import org.keelfs.cli.session.UnitOptions;
 import org.keelfs.cli.session.VolumeSession;
+import org.keelfs.config.Quantity;
 import org.keelfs.wire.proto.SnapshotProto.ListSnapshotsReply;
 import org.keelfs.wire.proto.SnapshotProto.ScheduleValue;
 import org.keelfs.wire.proto.SnapshotProto.SnapshotRequest;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
@@ -34,6 +38,7 @@ final class ScheduleCommand implements Callable<Integer> {
     @Option(
             names = "--keep",
             paramLabel = "PERIOD:COUNT,...",
+            converter = Rules.class,
             description =
                     "15m:8,1d:30 keeps one snapshot for each of the last eight 15-minute"
                             + " periods and each of the last 30 days.")
@@ -49,6 +54,22 @@ final class ScheduleCommand implements Callable<Integer> {
      * @param failure why the last attempt failed, or null if it did not
      */
     private record ShownSchedule(String volume, @Nullable String keep, @Nullable String failure) {}
+
+    /** Writes periods such as {@code 1w} or {@code 1h30m} in the one form that the server takes. */
+    static final class Rules implements ITypeConverter<String> {
+        private static final Pattern PERIOD = Pattern.compile("[^,:]+(?=:)");
+
+        @Override
+        public String convert(String text) {
+            return PERIOD.matcher(text.replace(" ", ""))
+                    .replaceAll(
+                            period ->
+                                    Quantity.TIME.format(
+                                            new UnitOptions.Time()
+                                                    .convert(period.group())
+                                                    .toMillis()));
+        }
+    }
 
     @Override
     public Integer call() throws Exception {

@@ -117,8 +117,8 @@ public final class WatchCommand implements Callable<Integer> {
         if (event.action() == WatchEvent.Action.LOST) {
             return jsonLine == null ? action : jsonLine.apply(Map.of("event", action));
         }
-        String path = top.show(event.path());
-        String target = event.target().isEmpty() ? null : top.show(event.target());
+        String path = top.showEscaped(event.path());
+        String target = event.target().isEmpty() ? null : top.showEscaped(event.target());
         if (jsonLine == null) {
             return Printable.of(action + " " + path + (target == null ? "" : " -> " + target));
         }

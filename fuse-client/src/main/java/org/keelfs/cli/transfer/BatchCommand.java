@@ -24,8 +24,8 @@ import org.keelfs.client.transfer.NameChange;
 import org.keelfs.client.transfer.TransferReport;
 import org.keelfs.client.volume.EntryPath;
 import org.keelfs.client.volume.Volume;
+import org.keelfs.config.TextInput;
 import org.keelfs.model.InodeId;
-import org.keelfs.report.Units;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
@@ -119,12 +119,7 @@ public final class BatchCommand implements Callable<Integer> {
     private List<NameChange> read() throws IOException {
         byte[] bytes;
         try (InputStream in = file.equals("-") ? System.in : Files.newInputStream(Path.of(file))) {
-            bytes = in.readNBytes(FILE_BYTES_MAX + 1);
-        }
-        if (bytes.length > FILE_BYTES_MAX) {
-            throw new CliException(
-                    ExitCode.USAGE,
-                    file + " has more than " + Units.bytes(FILE_BYTES_MAX) + "; split it");
+            bytes = TextInput.read(in, file.equals("-") ? "the input" : file, FILE_BYTES_MAX);
         }
         var changes = new ArrayList<NameChange>();
         Iterator<String> lines =

@@ -14,7 +14,7 @@ import org.keelfs.cli.host.Wallets;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.session.AdminConnection;
-import org.keelfs.crypto.LoginSecret;
+import org.keelfs.config.SecretText;
 import org.keelfs.crypto.TypedSecrets;
 import org.keelfs.join.LoginToken;
 import org.keelfs.wire.proto.PeopleProto.WalletValue;
@@ -92,7 +92,7 @@ public final class LogInCommand implements Callable<Integer> {
                     "recovery code: %s%nKeep it on paper. If you lose your password, only this code opens your private volumes.%n",
                     TypedSecrets.format(wallet.getRecoveryCode().toByteArray()));
         } else {
-            LoginSecret password = client.secretOf(SecretInput.read(passwordFile, "password"));
+            SecretText password = SecretInput.read(passwordFile, "password");
             saveOwnSecrets(client, client.logIn(password, files), files);
         }
         List<String> volumes = files.volumes();

@@ -49,7 +49,7 @@ final class UserRecover implements Callable<Integer> {
             OneTimeSecret code =
                     TypedSecrets.parseCode(
                             new String(
-                                    SecretInput.read(codeFile, "recovery code"),
+                                    SecretInput.read(codeFile, "recovery code").secret(),
                                     StandardCharsets.UTF_8));
             var client = new LoginClient(files.address());
             LoginClient.OpenWallet present = client.open(passwordFile);

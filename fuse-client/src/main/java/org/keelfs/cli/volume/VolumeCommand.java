@@ -129,7 +129,7 @@ public final class VolumeCommand {
             }
             Owner root = owner == null ? Owner.ofThisProcess() : Owner.parse(owner);
             Path named = passwordFile == null ? PasswordFile.ofEnvironment() : passwordFile;
-            byte[] given = named == null ? null : PasswordFile.read(named);
+            byte[] given = named == null ? null : SecretFile.read(named).newPassword();
             try (var server = admin.connect()) {
                 create(server, volume(name, replicas, chunkMib, root), given);
                 int nodes = server.status().getNodesCount();
@@ -197,7 +197,7 @@ public final class VolumeCommand {
                 System.err.println("the volume main does not exist; creating a new, empty one");
             }
             PasswordFile.generateIfMissing(password);
-            make(server, volume, PasswordFile.read(password));
+            make(server, volume, SecretFile.read(password).newPassword());
         }
     }
 
@@ -216,9 +216,14 @@ public final class VolumeCommand {
                     "the password of the volume %s is not in %s: put it back, or name its file in KEELFS_PASSWORD_FILE"
                             .formatted(volume, file));
         }
-        byte[] password = PasswordFile.read(file);
+        byte[] keyring = find(server, volume).getKeyring().toByteArray();
         try {
-            var _ = Keyring.open(find(server, volume).getKeyring().toByteArray(), password);
+            return SecretFile.read(file)
+                    .unlock(
+                            password -> {
+                                var _ = Keyring.open(keyring, password);
+                                return password;
+                            });
         } catch (FsException e) {
             if (e.errno() != Errno.EKEYREJECTED) {
                 throw e;
@@ -227,7 +232,6 @@ public final class VolumeCommand {
                     ExitCode.REFUSED,
                     "the password in %s does not open the volume %s".formatted(file, volume));
         }
-        return password;
     }
 
     public static VolumeInfo find(AdminConnection server, String name) throws InterruptedException {

@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.FsException;
@@ -92,11 +93,11 @@ final class VolumePasswd implements Callable<Integer> {
                             .formatted(file));
         }
         try (var rotation = new PasswordRotation(file)) {
-            byte[] old = PasswordFile.read(file);
+            List<byte[]> old = SecretFile.read(file).readings();
             for (VolumeInfo other : VolumeListing.all(server).getVolumesList()) {
                 if (!other.getName().equals(name)
                         && other.getOwner().isEmpty()
-                        && opens(old, other)) {
+                        && old.stream().anyMatch(password -> opens(password, other))) {
                     throw new CliException(
                             ExitCode.IN_USE,
                             "%s also opens the volume %s: add --new-password-file %s"

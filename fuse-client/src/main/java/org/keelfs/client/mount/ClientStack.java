@@ -54,6 +54,7 @@ import org.keelfs.client.quorum.QuorumConfig;
 import org.keelfs.client.restart.Receipts;
 import org.keelfs.client.vfs.Vfs;
 import org.keelfs.client.vfs.VfsOptions;
+import org.keelfs.config.SecretText;
 import org.keelfs.config.TlsFiles;
 import org.keelfs.crypto.VolumeKeys;
 import org.keelfs.join.CertificateRenewer;
@@ -166,7 +167,7 @@ public final class ClientStack implements AutoCloseable {
             throws IOException {
         this.config = config;
         this.closers = closers;
-        byte[] password = KeyKeeper.readPassword(config);
+        SecretText password = KeyKeeper.readPassword(config);
         if (!adapter.isSuccessor() && adapter.record().isKept()) {
             var _ = adapter.record().take();
             adapter.record().forgetInherited();

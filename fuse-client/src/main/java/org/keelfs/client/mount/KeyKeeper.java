@@ -3,7 +3,6 @@ package org.keelfs.client.mount;
 import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -11,6 +10,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.config.SecretFile;
+import org.keelfs.config.SecretText;
 import org.keelfs.crypto.Keyring;
 import org.keelfs.crypto.PrivateKeys;
 import org.keelfs.crypto.SlotSecret;
@@ -28,8 +28,6 @@ import org.slf4j.LoggerFactory;
  * announces. Thread-safe.
  */
 final class KeyKeeper {
-    private static final int PASSWORD_BYTES_MAX = 4096;
-
     private static final Logger LOG = LoggerFactory.getLogger(KeyKeeper.class);
 
     private final String volume;
@@ -48,17 +46,18 @@ final class KeyKeeper {
      * @param password the volume's password, or the text of a {@link SlotSecret}
      * @param server fetches the user's key slot of a private volume
      */
-    KeyKeeper(SeenKeys seen, byte[] password, VolumeInfo info, Supplier<ReadKeysReply> server) {
+    KeyKeeper(SeenKeys seen, SecretText password, VolumeInfo info, Supplier<ReadKeysReply> server) {
         this.volume = seen.volume();
         this.server = server;
         this.seen = seen;
-        this.secret = SlotSecret.parse(new String(password, StandardCharsets.UTF_8));
+        this.secret = SlotSecret.parse(new String(password.secret(), StandardCharsets.UTF_8));
         if (secret == null) {
             seen.requireNoEarlierVolume(null);
             if (!info.getOwner().isEmpty()) {
                 throw noKey();
             }
-            this.keys = VolumeKeys.of(Keyring.open(info.getKeyring().toByteArray(), password));
+            byte[] keyring = info.getKeyring().toByteArray();
+            this.keys = VolumeKeys.of(password.unlock(each -> Keyring.open(keyring, each)));
         } else {
 
             this.keys = VolumeKeys.ofPrivate(first(secret).masterKey(), this::fetch);
@@ -93,7 +92,7 @@ final class KeyKeeper {
     }
 
     /** Opens the keys of a session's volume. */
-    static KeyKeeper of(MountConfig config, byte[] password, MetadataSession session) {
+    static KeyKeeper of(MountConfig config, SecretText password, MetadataSession session) {
         var request = ReadKeysRequest.newBuilder().setVolume(config.volume()).build();
         var keeper =
                 new KeyKeeper(
@@ -130,16 +129,11 @@ final class KeyKeeper {
         }
     }
 
-    /** The first line of the volume's password file. */
-    static byte[] readPassword(MountConfig config) {
+    /** Reads the volume's password file. */
+    static SecretText readPassword(MountConfig config) {
         Path file = SecretFile.passwordOf(config.passwordFile(), config.volume());
         try {
-            SecretFile.requirePrivate(file);
-            if (Files.size(file) > PASSWORD_BYTES_MAX) {
-                throw new FsException(Errno.EINVAL, file + " is too large for a password file");
-            }
-            String first = Files.readString(file).lines().findFirst().orElse("");
-            return first.getBytes(StandardCharsets.UTF_8);
+            return SecretFile.read(file);
         } catch (IOException e) {
             throw new FsException(Errno.ENOENT, "password file " + file + " cannot be read");
         }

@@ -3,6 +3,7 @@ package org.keelfs.client.transfer;
 import java.util.List;
 import java.util.Locale;
 import java.util.function.Consumer;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -23,6 +24,9 @@ import org.keelfs.namespace.RenameCommand;
  * @param arguments strings with one char per byte
  */
 public record NameChange(int line, Verb verb, List<String> arguments) {
+    /** A name that begins with a quote. An apostrophe elsewhere is an ordinary character. */
+    private static final Pattern QUOTED = Pattern.compile("(^|/)[\"']");
+
     /** The first word of a line. */
     enum Verb {
         MKDIR("PATH"),
@@ -60,6 +64,10 @@ public record NameChange(int line, Verb verb, List<String> arguments) {
                                                         + Stream.of(Verb.values())
                                                                 .map(Verb::word)
                                                                 .toList()));
+        if (words.stream().anyMatch(word -> QUOTED.matcher(word).find())) {
+            throw new IllegalArgumentException(
+                    "quotes do not enclose names: write a space as \\x20, \" as \\x22, and ' as \\x27");
+        }
         if (words.size() != (verb.arguments.contains(" ") ? 3 : 2)) {
             throw new IllegalArgumentException(
                     "expected: "

@@ -64,8 +64,16 @@ public final class VolumeFiles {
         return volume;
     }
 
-    /** One entry of a listing. */
-    public record Listed(String name, Attributes attributes) {}
+    /**
+     * One entry of a listing.
+     *
+     * @param raw its name with one char per byte, because names need not be UTF-8
+     */
+    public record Listed(String raw, Attributes attributes) {
+        public String name() {
+            return EntryPath.shown(raw);
+        }
+    }
 
     /** Writes the contents of a new file. */
     public interface FileFiller {
@@ -91,14 +99,14 @@ public final class VolumeFiles {
     public List<Listed> list(String path) {
         Attributes at = attributes(path);
         if (!at.isDirectory()) {
-            return List.of(new Listed(path, at));
+            return List.of(new Listed(EntryPath.raw(path.getBytes(StandardCharsets.UTF_8)), at));
         }
         var names = new TreeSet<Name>();
         volume.list(at.inode()).forEachRemaining(names::add);
         var listed = new ArrayList<Listed>();
         for (Name name : names) {
             if (volume.lookup(at.inode(), name) instanceof Attributes entry) {
-                listed.add(new Listed(name.toString(), entry));
+                listed.add(new Listed(EntryPath.raw(name.bytes()), entry));
             }
         }
         return listed;

@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.Map;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -52,7 +53,8 @@ final class ConfigFilesTest {
     @Test
     void aBrokenFileIsRefused() {
         var refused = assertThrows(ConfigException.class, () -> storeOf("data-dir: \"/d/keelfs\n"));
-        assertTrue(refused.getMessage().contains("node1.yaml: not YAML"), refused::getMessage);
+        assertTrue(
+                refused.getMessage().contains("node1.yaml: line 1: not YAML"), refused::getMessage);
     }
 
     @Test
@@ -78,5 +80,12 @@ final class ConfigFilesTest {
         ConfigFiles.changePort(node, "metadata-port", 20_002);
         assertEquals(yaml.formatted("20001"), Files.readString(node));
         assertEquals(permissions, Files.getPosixFilePermissions(node));
+    }
+
+    @Test
+    void aSettingWithoutAValueGetsOneAfterAByteOrderMark() throws IOException {
+        Files.writeString(node, "\uFEFFrack:\r\nport: 1\r\n");
+        ConfigFiles.change(node, Map.of("rack", "a", "port", "2", "name", "b"));
+        assertEquals(Map.of("rack", "a", "port", "2", "name", "b"), ConfigFile.read(node));
     }
 }

@@ -6,6 +6,8 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import picocli.CommandLine.TypeConversionException;
 
 final class UnitOptionsTest {
@@ -23,6 +25,9 @@ final class UnitOptionsTest {
                         "-1M",
                         "1.G",
                         "1Bi",
+                        "100Mb",
+                        "1G1M",
+                        "1 000M",
                         "0.0G",
                         "1h",
                         "99999999999",
@@ -34,7 +39,8 @@ final class UnitOptionsTest {
                     () -> new UnitOptions.Rate().convert(wrong),
                     wrong);
         }
-        for (String wrong : List.of("", "0m", "h", "12", "1w", "-1s", "3651d")) {
+        for (String wrong :
+                List.of("", "0m", "h", "12", "1y", "1M", "1h30", "30m1h", "1m1m", "-1s", "3651d")) {
             assertThrows(
                     TypeConversionException.class,
                     () -> new UnitOptions.Time().convert(wrong),
@@ -49,5 +55,18 @@ final class UnitOptionsTest {
         assertEquals(1_229, new UnitOptions.Mebibytes().convert("1.2Gi"));
         assertEquals(1_536, new UnitOptions.PartSize().convert("1.5K"));
         assertEquals(0, new UnitOptions.PartSize().convert("0Mi"));
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "5min, PT5M",
+        "1h30m, PT90M",
+        "1h 30 min, PT90M",
+        "1w, P7D",
+        "4 days, P4D",
+        "1m500ms, PT60.5S"
+    })
+    void aTimeHasItsCommonSpellings(String text, Duration time) {
+        assertEquals(time, new UnitOptions.Time().convert(text));
     }
 }

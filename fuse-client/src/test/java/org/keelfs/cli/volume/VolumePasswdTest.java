@@ -174,7 +174,15 @@ final class VolumePasswdTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"short", "a first line\nand a second", "no UTF-8: \377"})
+    @ValueSource(
+            strings = {
+                "short",
+                "a first line\nand a second",
+                "no UTF-8: \377",
+                "a blank follows ",
+                " a blank leads",
+                "U\0T\0F\0-\0"
+            })
     void aPasswordThatAMountCannotReadIsRefused(String password) throws IOException {
         Path own = directory.resolve("v.pass");
         AtomicFile.write(own, password.getBytes(StandardCharsets.ISO_8859_1), "rw-------");
@@ -193,6 +201,32 @@ final class VolumePasswdTest {
         assertEquals(
                 ExitCode.USAGE,
                 passwd("--new-password-file", directory.resolve("missing/v.pass").toString()));
+        assertOpens(file, "v");
+    }
+
+    @Test
+    void aByteOrderMarkIsNoPartOfANewPassword() throws IOException {
+        Path own = directory.resolve("v.pass");
+        AtomicFile.write(
+                own, "\uFEFFcorrect horse\r\n".getBytes(StandardCharsets.UTF_8), "rw-------");
+        assertEquals(ExitCode.OK, passwd("--new-password-file", own.toString()));
+        Files.writeString(own, "correct horse");
+        assertOpens(own, "v");
+    }
+
+    /** Up to 0.3.0, all bytes but the last line end became the password. */
+    @ParameterizedTest
+    @ValueSource(strings = {"\357\273\277marked", "two\nlines", "caf\351", " blanks ", "\nsecond"})
+    void aPasswordOfAnEarlierReleaseStillOpensItsVolume(String contents) throws IOException {
+        Files.writeString(file, contents + "\r\n", StandardCharsets.ISO_8859_1);
+        byte[] keyring = Keyring.encrypt(key, contents.getBytes(StandardCharsets.ISO_8859_1));
+        volumes.put(
+                "v",
+                VolumeInfo.newBuilder()
+                        .setName("v")
+                        .setKeyring(ByteString.copyFrom(keyring))
+                        .build());
+        assertEquals(ExitCode.OK, passwd());
         assertOpens(file, "v");
     }
 }

@@ -14,6 +14,7 @@ import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.config.SecretText;
 import org.keelfs.crypto.GeneratedPassword;
 import org.keelfs.crypto.Keyring;
 import org.keelfs.crypto.MasterKey;
@@ -35,7 +36,7 @@ final class KeyKeeperTest {
     private KeyKeeper open(String password, VolumeInfo info) {
         return new KeyKeeper(
                 SeenKeys.beside(login.resolve("user.crt"), "diary"),
-                password.getBytes(StandardCharsets.UTF_8),
+                new SecretText("test", password.getBytes(StandardCharsets.UTF_8)),
                 info,
                 () -> offered);
     }
@@ -65,6 +66,15 @@ final class KeyKeeperTest {
 
     private static void assertRejected(Executable opening) {
         assertEquals(Errno.EKEYREJECTED, assertThrows(FsException.class, opening).errno());
+    }
+
+    /** Up to 0.3.0, a byte order mark and blanks were part of a volume's password. */
+    @Test
+    void aPasswordFileOpensVolumesOfThisAndOfEarlierReleases() {
+        String file = "\uFEFFcorrect horse \r\na note\r\n";
+        assertFalse(open(file, withPassword("correct horse")).keys().isPrivate());
+        assertFalse(open(file, withPassword("\uFEFFcorrect horse ")).keys().isPrivate());
+        assertRejected(() -> open(file, withPassword("a note")));
     }
 
     @Test

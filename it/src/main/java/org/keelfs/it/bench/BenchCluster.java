@@ -5,7 +5,6 @@ import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -19,6 +18,7 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionTimeoutException;
+import org.keelfs.cli.host.ConfigFiles;
 import org.keelfs.cli.session.AdminConfig;
 import org.keelfs.cli.session.AdminConnection;
 import org.keelfs.config.ConfigFile;
@@ -243,10 +243,8 @@ final class BenchCluster implements AutoCloseable {
         List<ClusterReport.Node> lost =
                 status().nodes().stream().filter(node -> nodes.contains(node.name())).toList();
         for (ClusterReport.Node node : lost) {
-            Files.writeString(
-                    cluster.config(node.name()),
-                    "new-store: " + node.id() + "\n",
-                    StandardOpenOption.APPEND);
+            ConfigFiles.change(
+                    cluster.config(node.name()), Map.of("new-store", String.valueOf(node.id())));
             cluster.startServer(node.name());
         }
         await(

@@ -87,7 +87,7 @@ public final class Chaos implements Callable<Integer> {
 
     /** Exits with 0 if nothing was lost, 1 after a failure, and 2 for invalid arguments. */
     public static void main(String[] arguments) {
-        var line = new CommandLine(new Chaos());
+        var line = new CommandLine(new Chaos()).setExpandAtFiles(false);
         line.getCommandSpec()
                 .usageMessage()
                 .footer(

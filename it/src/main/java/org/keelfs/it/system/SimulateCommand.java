@@ -112,7 +112,10 @@ public final class SimulateCommand implements Callable<Integer> {
 
     /** Ends the process with the command's exit code. */
     public static void main(String[] arguments) {
-        var command = new CommandLine(new SimulateCommand()).setUsageHelpWidth(100);
+        var command =
+                new CommandLine(new SimulateCommand())
+                        .setExpandAtFiles(false)
+                        .setUsageHelpWidth(100);
         command.setParameterExceptionHandler(
                 (e, _) -> refuse(e.getMessage() + " (see scripts/simulate --help)"));
         command.setExecutionExceptionHandler(

@@ -125,6 +125,16 @@ final class PastFilesTest {
         diary snapshot diff first --json | grep -F '"before":["/days/monday"],"after":[]'
         diary restore days --from first; same dear $(diary get days/monday -)
         wait $watcher; same 'keelfs watch: watching /days' "$(cat ready)"
+
+        head -2 <pipe >events & reader=$!
+        XDG_CONFIG_HOME=$HOME/alice keelfs watch /other --volume diary >pipe 2>again & watcher=$!
+        await watching again
+        latin1() { grep -o 'm.xf.' | sort | tr -d '\\n'; }; both='m\\xf6m\\xfc'
+        printf 'create other/%s\\n' 'm\\xfc' 'm\\xf6' | diary batch -; wait $reader
+        same "$both" "$(latin1 <events)"; same "$both" "$(diary ls other | latin1)"
+        same "$both" "$(diary snapshot diff first | latin1)"
+        diary ls other --json | grep -F '"m\\\\xfc"'; diary snapshot diff first --json | grep -F '"/other/m\\\\xfc"'
+        echo 'mkdir other/last' | diary batch -; wait $watcher
         """);
     }
 }

@@ -120,12 +120,12 @@ final class UsersTest {
                         .strip();
         String script =
                 """
-    echo first-password > old; echo second-password > new
+    printf '\\xef\\xbb\\xbffirst-password\\r\\n' > old; printf '\\xef\\xbb\\xbfsecond-password' > new
     keelfs volume accept '%s' --password-file old
     keelfs user passwd --password-file old --new-password-file new
     address=$(keelfs whoami | sed -n 's/^address: //p')
     export XDG_CONFIG_HOME=$PWD/other-device
-    keelfs login "$address" --password-file new
+    echo second-password | keelfs login "$address" --password-file -
     keelfs ls --volume second
     """;
         Shell.Result result = asAlice(cluster, script.formatted(token));

@@ -71,6 +71,19 @@ record SnapshotSchedule(List<KeepRule> rules) {
     }
 
     /**
+     * Throws unless each period is longer than the one before, because the last rule of {@code
+     * 1d:30,1m:12} is meant as months. A schedule that is already stored may have any order.
+     */
+    void requireAscending() {
+        for (int i = 1; i < rules.size(); i++) {
+            FsException.require(
+                    rules.get(i - 1).periodMs() < rules.get(i).periodMs(),
+                    Errno.EINVAL,
+                    "list the periods from the shortest to the longest; m means minutes, so write a month as 30d");
+        }
+    }
+
+    /**
      * Throws unless the volume has capacity for this schedule in addition to its manual snapshots.
      */
     void requireCapacity(List<SnapshotRow> snapshots) {

@@ -91,6 +91,7 @@ public final class SnapshotScheduler {
                 return 0;
             }
             SnapshotSchedule schedule = SnapshotSchedule.parse(keep);
+            schedule.requireAscending();
             List<SnapshotRow> snapshots = tables.snapshots().of(volume);
             schedule.requireCapacity(snapshots);
             tables.snapshots().putSchedule(new ScheduleRow(volume, keep, ""));

@@ -44,7 +44,7 @@ public final class Simulate implements Callable<Integer> {
 
     /** Ends the process with the command's exit code. */
     public static void main(String[] arguments) {
-        var command = new CommandLine(new Simulate());
+        var command = new CommandLine(new Simulate()).setExpandAtFiles(false);
         command.setParameterExceptionHandler(
                 (e, _) ->
                         refuse(
