@@ -41,7 +41,7 @@ public final class UnitOptions {
                         .append(DateTimeFormatter.ISO_LOCAL_DATE)
                         .appendPattern("[['T'][ ]HH:mm[:ss")
                         .appendFraction(ChronoField.NANO_OF_SECOND, 0, 9, true)
-                        .appendPattern("][XXX]]")
+                        .appendPattern("][xxx][X]]")
                         .parseDefaulting(ChronoField.HOUR_OF_DAY, 0)
                         .parseDefaulting(ChronoField.OFFSET_SECONDS, 0)
                         .toFormatter(Locale.ROOT)
