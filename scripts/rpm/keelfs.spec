@@ -2,7 +2,7 @@
 #   keelfs_version    the version
 #   keelfs_files      the directory with the staged files
 #   keelfs_debian     the directory with the maintainer scripts
-#   keelfs_libraries  the shared libraries that the binaries need, including those inside of jars
+#   keelfs_libraries  the shared libraries that the binaries need
 
 # The start-up caches are valid only while the runtime and the jars stay as they are, so nothing may be stripped or repacked.
 %global __os_install_post %{nil}
@@ -18,7 +18,7 @@ Version: %{keelfs_version}
 Release: 1
 Summary: Distributed POSIX file system
 License: Unspecified
-# The automatic dependencies would miss the libraries in jars, and offer the private Java runtime to other packages.
+# The automatic dependencies would offer the private Java runtime to other packages.
 AutoReqProv: no
 Requires: %{keelfs_libraries}
 # Files are named where RHEL, Fedora and SUSE have them in different packages.
@@ -39,6 +39,7 @@ echo '%{version}' >'%{buildroot}%{version_file}'
 
 %files
 %config(noreplace) /etc/logrotate.d/keelfs
+%config(noreplace) /etc/needrestart/conf.d/keelfs.conf
 /usr/bin/keelfs
 /usr/lib/keelfs
 /usr/lib/systemd/system/*

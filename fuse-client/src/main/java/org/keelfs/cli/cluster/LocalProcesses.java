@@ -12,6 +12,7 @@ import java.util.concurrent.TimeUnit;
 import org.keelfs.base.Poll;
 import org.keelfs.cli.host.Launcher;
 import org.keelfs.cli.host.MountTable;
+import org.keelfs.cli.host.ServerLog;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 
@@ -111,10 +112,9 @@ final class LocalProcesses {
         for (String name : dead) {
             started.remove(name);
             Files.deleteIfExists(cluster.pid(name + ".pid"));
-            List<String> said = Files.readAllLines(log(name));
             System.err.printf(
                     "%s did not start: %s (log: %s)%n",
-                    name, said.isEmpty() ? "" : said.getLast(), log(name));
+                    name, ServerLog.lastMessage(log(name)), log(name));
         }
         return dead;
     }

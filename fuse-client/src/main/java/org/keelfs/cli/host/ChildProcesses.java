@@ -86,12 +86,7 @@ public final class ChildProcesses implements Services {
 
     @Override
     public String lastMessage(ServerProcess server) {
-        try {
-            List<String> lines = Files.readAllLines(logOf(server));
-            return lines.isEmpty() ? "" : lines.getLast();
-        } catch (IOException _) {
-            return "";
-        }
+        return ServerLog.lastMessage(logOf(server));
     }
 
     private String end(Child child) {

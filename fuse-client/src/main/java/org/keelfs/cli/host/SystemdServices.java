@@ -100,9 +100,9 @@ public final class SystemdServices implements Services {
 
     @Override
     public String lastMessage(ServerProcess server) throws IOException, InterruptedException {
-        return run("journalctl", "--unit", unitOf(server), "--lines=1", "--output=cat")
-                .output()
-                .strip();
+        return ServerLog.lastMessage(
+                run("journalctl", "--unit", unitOf(server), "--lines=200", "--output=cat")
+                        .output());
     }
 
     private static boolean isFailed(String unit) {

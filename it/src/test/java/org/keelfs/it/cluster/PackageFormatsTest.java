@@ -18,7 +18,7 @@ import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * The tarball, the rpm and the image, each on a system without Java or a checkout. Needs root and a
+ * The tarball, the rpm and the image, each on a system without Java or a checkout, whose /tmp is noexec. Needs root and a
  * mirror of Debian. {@code -Dkeelfs.package.train=off} saves time by leaving out the start-up
  * caches and their checks.
  */
@@ -50,6 +50,8 @@ final class PackageFormatsTest {
             bin/kfs --help | grep -i '^usage'
             bin/kfs up --dir run | tee said
             use_caches metadata-server storage-node mount
+            # Without these libraries, a mount would run, but slowly.
+            for library in tcnative native_epoll conscrypt; do grep -q "/native/.*$library" /proc/$(cat run/pid/mount1.pid)/maps; done
             test -z "$(find run/{data,pki,secret} -maxdepth 0 -perm /077)"
             exec 3>run/mnt/file
             echo before >&3
@@ -60,6 +62,12 @@ final class PackageFormatsTest {
             exec 3>&-
             test "$(bin/kfs get --dir run file - | xargs)" = 'before after'
             fails 'needs the library ISA-L' bin/kfs put --dir run /etc/os-release packed --parity 2+1
+            tar -c -C /etc passwd | zstd | bin/kfs import --dir run
+            cmp /etc/passwd run/mnt/passwd
+            bin/kfs csi serve --endpoint ~/csi.sock --mount ~/run/mnt & driver=$!
+            await test -S csi.sock
+            kill $driver
+            wait $driver || [ $? = 143 ]
             grep -x 'stop: bin/kfs down --dir run' said
             new/bin/keelfs down --dir run
             if pgrep -u $UID java || findmnt run/mnt; then exit 1; fi
@@ -89,6 +97,7 @@ final class PackageFormatsTest {
     private static final String TARBALL =
             """
             if command -v java; then exit 1; fi
+            mount -t tmpfs -o noexec tmp /tmp
             useradd --create-home user
             runuser -u user -- bash -euxo pipefail /user.sh
 
@@ -120,11 +129,14 @@ final class PackageFormatsTest {
     private static final String RPM =
             """
             rpm -qp --requires /keelfs.rpm >/requires
-            for needed in fuse3 'libc.so.6(GLIBC_2.17)(64bit)' 'libstdc++.so.6()(64bit)'; do grep -xF $needed /requires; done
+            for needed in fuse3 'libc.so.6(GLIBC_2.30)(64bit)' 'libstdc++.so.6()(64bit)'; do grep -xF $needed /requires; done
             rpm -qp --provides /keelfs.rpm >>/requires
             if grep -E 'libjvm|libjava|libjli' /requires; then exit 1; fi
 
+            mount -t tmpfs -o noexec tmp /tmp
             rpm -i --nodeps /older.rpm
+            perl -e 'do "/etc/needrestart/conf.d/keelfs.conf"; %rc = %{$nrconf{override_rc}};
+                exit !grep { "keelfs-mount\\@data.service" =~ $_ && !$rc{$_} } keys %rc'
             systemctl is-active keelfs-backup.timer
             mkdir /disk /data
             keelfs cluster create --name prod --host 127.0.0.1 --replicas 1 --node /disk
@@ -183,7 +195,8 @@ final class PackageFormatsTest {
             version=$(run '.process.args += ["--version"] | .root.readonly = true | .process.user.uid = 1000' 2>&1)
             test "$name" = "docker.io/library/keelfs:${version#Keelfs }"
             run '.process.args = ["bash", "-euxo", "pipefail", "/container.sh"] | del(.process.rlimits)
-                | .process.capabilities[] += ["CAP_SYS_ADMIN"]
+                | .process.capabilities[] += ["CAP_SYS_ADMIN", "CAP_SYS_PTRACE", "CAP_DAC_READ_SEARCH"]
+                | .mounts += [{destination: "/tmp", type: "tmpfs", source: "tmp", options: ["noexec"]}]
                 | .linux.devices = [{path: "/dev/fuse", type: "c", major: 10, minor: 229}]
                 | .linux.resources.devices += [{allow: true, type: "c", major: 10, minor: 229, access: "rw"}]'
             rm -rf --one-file-system bundle
@@ -211,7 +224,7 @@ final class PackageFormatsTest {
     /** Builds the packages, and the hosts {@code tar} and {@code rpm}. Neither has ISA-L. */
     @BeforeAll
     static void build() {
-        try (var host = new Background(() -> DebianHost.create(directory.resolve("tar"), "rpm"))) {
+        try (var host = new Background(() -> DebianHost.create(directory.resolve("tar"), "rpm,zstd"))) {
             bash(
                     """
                     unset KEELFS_CLASSPATH
