@@ -27,6 +27,7 @@
     <!-- The runnable distribution: every module's jar except it, and what they need to run on Linux. -->
     <dist.lib>${maven.multiModuleProjectDirectory}/target/dist/lib</dist.lib>
 
+    <angus-mail.version>2.0.5</angus-mail.version>
     <awaitility.version>4.4.1</awaitility.version>
     <archunit.version>1.5.1</archunit.version>
     <bouncycastle.version>1.87</bouncycastle.version>
@@ -57,6 +58,7 @@
     <rocksdb.version>11.14.0</rocksdb.version>
     <selenium.version>4.55.0</selenium.version>
     <slf4j.version>2.0.20</slf4j.version>
+    <subethasmtp.version>7.2.2</subethasmtp.version>
     <tink.version>1.24.0</tink.version>
 
     <!-- Error Prone: warnings off as a class, the chosen ones below are errors. -->
@@ -201,6 +203,16 @@
         <groupId>org.apache.ratis</groupId>
         <artifactId>ratis-metrics-default</artifactId>
         <version>${ratis.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.eclipse.angus</groupId>
+        <artifactId>angus-mail</artifactId>
+        <version>${angus-mail.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>com.github.davidmoten</groupId>
+        <artifactId>subethasmtp</artifactId>
+        <version>${subethasmtp.version}</version>
       </dependency>
       <dependency>
         <groupId>org.rocksdb</groupId>

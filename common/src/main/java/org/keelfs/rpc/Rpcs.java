@@ -137,6 +137,8 @@ import org.keelfs.wire.proto.MetadataProto.SubmitReply;
 import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
 import org.keelfs.wire.proto.MetadataProto.TakeOverReply;
 import org.keelfs.wire.proto.MetadataProto.TakeOverRequest;
+import org.keelfs.wire.proto.MetadataProto.TestAlertReply;
+import org.keelfs.wire.proto.MetadataProto.TestAlertRequest;
 import org.keelfs.wire.proto.MetadataProto.UpgradeTurnReply;
 import org.keelfs.wire.proto.MetadataProto.UpgradeTurnRequest;
 import org.keelfs.wire.proto.MetadataProto.VolumeReply;
@@ -610,6 +612,15 @@ public final class Rpcs {
                     "DASHBOARD",
                     DashboardRequest.class,
                     DashboardReply.class,
+                    toMetadataServer(ADMIN));
+
+    /** Makes the leader send a test alert. */
+    public static final Rpc<TestAlertRequest, TestAlertReply> TEST_ALERT =
+            declare(
+                    119,
+                    "TEST_ALERT",
+                    TestAlertRequest.class,
+                    TestAlertReply.class,
                     toMetadataServer(ADMIN));
 
     /** Gets diagnostic data from a process. The metadata server also sends it to clients. */

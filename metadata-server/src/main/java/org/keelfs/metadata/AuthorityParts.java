@@ -127,7 +127,7 @@ final class AuthorityParts implements AutoCloseable {
                 ServerSecrets.newBuilder()
                         .setAlertWebhook(config.alertWebhook())
                         .setAlertMail(config.alertMail())
-                        .setSendmail(config.sendmail().toString())
+                        .setAlertSmtp(config.alertSmtp())
                         .build();
         var term =
                 new Leading(

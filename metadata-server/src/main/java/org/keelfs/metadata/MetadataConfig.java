@@ -1,11 +1,15 @@
 package org.keelfs.metadata;
 
-import java.net.URI;
-import java.net.http.HttpRequest;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
 import org.keelfs.config.ConfigException;
 import org.keelfs.config.Quantity;
 import org.keelfs.config.Setting;
+import org.keelfs.metadata.monitor.AlertTarget;
+import org.keelfs.metadata.monitor.MailTarget;
+import org.keelfs.metadata.monitor.WebhookTarget;
 import org.keelfs.metadata.store.StoreBudget;
 import org.keelfs.process.HeapLimit;
 
@@ -42,8 +46,9 @@ public record MetadataConfig(
         @Setting(doc = "Address that gets alerts as POST requests; empty: none", value = "")
                 String alertWebhook,
         @Setting(doc = "Mail address that gets alerts; empty: none", value = "") String alertMail,
-        @Setting(doc = "Program that sends mail (sendmail(8))", value = "/usr/sbin/sendmail")
-                Path sendmail,
+        @Setting(doc = "Mail server for alert-mail, as HOST:PORT", value = "localhost:25")
+                String alertSmtp,
+        @Setting(doc = "Has no effect: mail goes to alert-smtp", value = "") String sendmail,
         @Setting(
                         doc = "Port at which new hosts join, without a certificate; 0 for none",
                         value = "0",
@@ -234,14 +239,32 @@ public record MetadataConfig(
                                     Quantity.TIME.format(evictAfterMs),
                                     Quantity.TIME.format(abandonMs)));
         }
-        if (!alertWebhook.isEmpty()) {
-            try {
-                HttpRequest.newBuilder(URI.create(alertWebhook));
-            } catch (IllegalArgumentException e) {
-                // The address may hold a secret, so the message leaves it out.
-                throw new ConfigException("alert-webhook is not an http or https address");
-            }
+        try {
+            var _ = targets(alertWebhook, alertMail, alertSmtp, Map.of());
+        } catch (IllegalArgumentException e) {
+            throw new ConfigException(String.valueOf(e.getMessage()));
         }
+    }
+
+    /**
+     * Returns where alerts go, apart from the log.
+     *
+     * @param environment may name a proxy and CA certificates
+     */
+    List<AlertTarget> alertTargets(Map<String, String> environment) {
+        return targets(alertWebhook, alertMail, alertSmtp, environment);
+    }
+
+    private static List<AlertTarget> targets(
+            String webhook, String mail, String smtp, Map<String, String> environment) {
+        var targets = new ArrayList<AlertTarget>();
+        if (!webhook.isEmpty()) {
+            targets.add(new WebhookTarget(webhook, environment));
+        }
+        if (!mail.isEmpty()) {
+            targets.add(new MailTarget(mail, smtp));
+        }
+        return targets;
     }
 
     /** The memory and disk that RocksDB may take. */

@@ -21,10 +21,11 @@ import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.proto.MetadataProto.DashboardReply;
 import org.keelfs.wire.proto.MetadataProto.DiagnoseReply;
 import org.keelfs.wire.proto.MetadataProto.DiagnoseRequest;
+import org.keelfs.wire.proto.MetadataProto.TestAlertReply;
 
 /**
  * The cluster monitoring that runs only on the leader. This handler is placed in front of the
- * services: it serves DASHBOARD calls and DIAGNOSE calls for the server itself, and forwards all
+ * services: it serves DASHBOARD and TEST_ALERT calls, and DIAGNOSE calls for the server itself, and forwards all
  * others. Thread-safe.
  */
 final class MonitorParts implements RpcHandler, AutoCloseable {
@@ -66,11 +67,26 @@ final class MonitorParts implements RpcHandler, AutoCloseable {
     public void onRequest(RpcRequest rpc) {
         if (rpc.method() == Rpcs.DASHBOARD) {
             threads.execute(() -> invite(rpc));
+        } else if (rpc.method() == Rpcs.TEST_ALERT) {
+            threads.execute(() -> testAlert(rpc));
         } else if (rpc.method() == Rpcs.DIAGNOSE
                 && rpc.decode(DiagnoseRequest.parser()).getSession() == 0) {
             threads.execute(() -> diagnose(rpc));
         } else {
             service.onRequest(rpc);
+        }
+    }
+
+    private void testAlert(RpcRequest rpc) {
+        try {
+            rpc.reply(
+                    TestAlertReply.newBuilder()
+                            .setServer(config.name())
+                            .addAllDeliveries(process.sender().test(config.name()))
+                            .build());
+        } catch (InterruptedException _) {
+            rpc.fail(RpcStatus.UNREACHABLE, "the term has ended");
+            Thread.currentThread().interrupt();
         }
     }
 

@@ -22,9 +22,12 @@ import org.keelfs.metrics.Metric;
 import org.keelfs.metrics.MetricsEndpoint;
 import org.keelfs.metrics.RpcMetrics;
 import org.keelfs.rpc.RpcTransport;
+import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.tls.CurrentCertificate;
 import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The monitoring that runs on every metadata server, including followers: the dashboard and metrics
@@ -32,6 +35,8 @@ import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
  * MonitorParts}. Thread-safe.
  */
 final class ServerMonitoring implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(ServerMonitoring.class);
+
     private static final long POLL_INTERVAL_SECONDS = 2;
 
     private record Term(Dashboard dashboard, Supplier<String> metrics) {}
@@ -54,11 +59,16 @@ final class ServerMonitoring implements AutoCloseable {
         this.config = config;
         this.identity = identity;
         open.add(threads::shutdownNow);
-        var targets =
-                new AlertSender.Targets(
-                        config.alertWebhook(), config.alertMail(), config.sendmail());
+        if (!config.sendmail().isEmpty()) {
+            LOG.warn("The setting sendmail has no effect: mail goes to {}", config.alertSmtp());
+        }
+        String cluster = CertificateAuthority.clusterOf(identity.get().authority());
         sender =
-                open.add(new AlertSender(config.name() + " at " + config.host(), targets, threads));
+                open.add(
+                        new AlertSender(
+                                cluster.isEmpty() ? config.name() + " at " + config.host() : cluster,
+                                config.alertTargets(System.getenv()),
+                                threads));
         RpcMetrics.register(transport.statistics(), followerMeters);
         followerMeters.gauge(Metric.METADATA_LEADER, () -> 0);
     }

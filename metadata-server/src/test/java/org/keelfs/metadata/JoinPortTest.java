@@ -25,6 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.crypto.OneTimeSecret;
 import org.keelfs.join.JoinConnection;
 import org.keelfs.join.JoinToken;
+import org.keelfs.metadata.monitor.Mailbox;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.pki.CertificateAuthority;
@@ -32,12 +33,15 @@ import org.keelfs.security.pki.KeyRequest;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
+import org.keelfs.wire.proto.MetadataProto.AlertDelivery;
 import org.keelfs.wire.proto.MetadataProto.InviteReply;
 import org.keelfs.wire.proto.MetadataProto.InviteRequest;
 import org.keelfs.wire.proto.MetadataProto.JoinReply;
 import org.keelfs.wire.proto.MetadataProto.JoinRequest;
 import org.keelfs.wire.proto.MetadataProto.RevokeReply;
 import org.keelfs.wire.proto.MetadataProto.RevokeRequest;
+import org.keelfs.wire.proto.MetadataProto.TestAlertReply;
+import org.keelfs.wire.proto.MetadataProto.TestAlertRequest;
 
 /** Hosts that join over real connections. */
 @Timeout(60)
@@ -47,6 +51,7 @@ final class JoinPortTest {
     @TempDir Path directory;
     @AutoClose private TestServer server;
     private CertificateAuthority authority;
+    @AutoClose private final Mailbox mailbox = new Mailbox();
     private RpcClient admin;
     private int number;
 
@@ -58,7 +63,8 @@ final class JoinPortTest {
         server.changed.put("raft-port", Integer.toString(TestPorts.next()));
         server.changed.put("join-port", Integer.toString(number));
         server.changed.put("alert-mail", "root@example.org");
-        server.changed.put("sendmail", "/bin/true");
+        server.changed.put("alert-smtp", mailbox.address());
+        server.changed.put("sendmail", "/usr/sbin/sendmail"); // As a join of 0.3.0 has written it.
         restart();
     }
 
@@ -125,6 +131,26 @@ final class JoinPortTest {
 
     private static PeerIdentity identity(ByteString certificate) throws Exception {
         return PeerIdentity.of(TlsIdentity.certificateOf(certificate.toByteArray()));
+    }
+
+    @Test
+    void theLeaderSendsATestAlertAndItsEnd() {
+        TestAlertReply reply =
+                TestServer.call(
+                        admin,
+                        Rpcs.TEST_ALERT,
+                        TestAlertRequest.getDefaultInstance(),
+                        TestAlertReply.parser());
+
+        assertEquals(
+                List.of(AlertDelivery.newBuilder().setSetting("alert-mail").build()),
+                reply.getDeliveriesList());
+        assertEquals(
+                List.of("alert", "over"),
+                mailbox.mails().stream()
+                        .filter(mail -> mail.contains("this is a test"))
+                        .map(mail -> mail.replaceAll("(?s).*] (\\w+)\\|.*", "$1"))
+                        .toList());
     }
 
     @Test
@@ -232,6 +258,7 @@ final class JoinPortTest {
         assertArrayEquals(
                 authority.exportKey(), reply.getSecrets().getAuthorityKey().toByteArray());
         assertEquals("root@example.org", reply.getSecrets().getAlertMail());
+        assertEquals(mailbox.address(), reply.getSecrets().getAlertSmtp());
         assertFalse(send(special, both.setMetadataKey(newKey())).hasSecrets());
     }
 

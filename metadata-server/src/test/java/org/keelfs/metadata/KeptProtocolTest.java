@@ -45,7 +45,7 @@ final class KeptProtocolTest {
 
     private static final Pattern OF_CALL =
             Pattern.compile(
-                    "(Rpc|[\\w.]+(Request|Reply|Estate|EstateLocks|InheritedLease|ReleasedSession|InodeInUse|OwnedValues|LocksOfInode|LockingHandle)) [0-9]+ ");
+                    "(Rpc|[\\w.]+(Request|Reply|ServerSecrets|Estate|EstateLocks|InheritedLease|ReleasedSession|InodeInUse|OwnedValues|LocksOfInode|LockingHandle)) [0-9]+ ");
 
     private final Set<String> present = new TreeSet<>();
 

@@ -22,6 +22,7 @@ import picocli.CommandLine.Parameters;
             MetadataServersCommand.ListMembers.class,
             MetadataServersCommand.RemoveMember.class,
             MetadataServersCommand.Single.class,
+            MetadataTestAlert.class,
             MetadataBackup.class,
             MetadataBackupKey.class,
             MetadataRestore.class

@@ -197,7 +197,7 @@ final class NewServer {
         }
         if (!secrets.getAlertMail().isEmpty()) {
             lines.append("\nalert-mail: ").append(ConfigFiles.quoted(secrets.getAlertMail()));
-            lines.append("\nsendmail: ").append(ConfigFiles.quoted(secrets.getSendmail()));
+            lines.append("\nalert-smtp: ").append(ConfigFiles.quoted(secrets.getAlertSmtp()));
         }
         return lines.toString();
     }

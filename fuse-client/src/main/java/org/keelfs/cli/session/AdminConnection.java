@@ -50,6 +50,8 @@ import org.keelfs.wire.proto.MetadataProto.RevokeRequest;
 import org.keelfs.wire.proto.MetadataProto.SingleMetadataRequest;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 import org.keelfs.wire.proto.MetadataProto.StatusRequest;
+import org.keelfs.wire.proto.MetadataProto.TestAlertReply;
+import org.keelfs.wire.proto.MetadataProto.TestAlertRequest;
 import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
 import org.keelfs.wire.proto.MetadataProto.VolumeReply;
 import org.keelfs.wire.proto.MetadataProto.VolumeRequest;
@@ -345,6 +347,11 @@ public final class AdminConnection implements AutoCloseable {
                 call(
                         Rpcs.SINGLE_METADATA,
                         SingleMetadataRequest.newBuilder().setChosen(chosen).build());
+    }
+
+    /** Makes the leader send a test alert, and waits for the answers of its receivers. */
+    public TestAlertReply testAlert() throws InterruptedException {
+        return call(Rpcs.TEST_ALERT, TestAlertRequest.getDefaultInstance(), COUNT_TIMEOUT_MS);
     }
 
     /** The next piece of a backup. The first one waits for a checkpoint of the database. */

@@ -1,189 +1,160 @@
 package org.keelfs.metadata.monitor;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
-import java.io.OutputStream;
-import java.net.URI;
-import java.net.http.HttpClient;
-import java.net.http.HttpRequest;
-import java.net.http.HttpResponse;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Path;
-import java.time.Duration;
-import java.time.Instant;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import org.keelfs.schema.MonitorTables.Alert;
+import org.keelfs.wire.proto.MetadataProto.AlertDelivery;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
 /**
- * Delivers alerts to the log, to a webhook and by mail, and retries failed deliveries in the
- * background. Thread-safe.
+ * Delivers alerts to the log and to each {@link AlertTarget}, and retries failed deliveries in the
+ * background. A newer message on a problem ends the retries of the older one, so that a receiver
+ * always gets the present state last. Thread-safe.
  */
 public final class AlertSender implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(AlertSender.class);
-
-    private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
     /** Maximum number of attempts. The pause doubles after each one, for 17 minutes in total. */
     private static final int ATTEMPTS = 10;
 
     private static final long PAUSE_MS = 2_000;
 
+    /** A receiver chooses the text of a failure, which must fit {@link AlertDelivery}. */
+    private static final int FAILURE_CHARS_MAX = 500;
+
+    /** The messages on one problem to one target. */
+    private record Topic(AlertTarget target, String key) {}
+
     /**
-     * Where alerts go, apart from the log.
-     *
-     * @param webhook URL that receives a POST with a JSON object, or empty for none
-     * @param mail address of the recipient, or empty for none
-     * @param sendmail program that takes a mail on standard input (sendmail(8))
+     * @param stop opens when no further attempt may begin
+     * @param ended opens when no attempt is in progress any more
      */
-    public record Targets(String webhook, String mail, Path sendmail) {}
+    private record Delivery(CountDownLatch stop, CountDownLatch ended) {}
 
     private final String cluster;
-    private final Targets targets;
+    private final List<AlertTarget> targets;
     private final Executor threads;
-    private final CountDownLatch closed = new CountDownLatch(1);
-
-    @FunctionalInterface
-    private interface Way {
-        void send(Alert alert) throws IOException, InterruptedException;
-    }
+    private final Map<Topic, Delivery> latest = new ConcurrentHashMap<>();
+    private volatile boolean closed;
 
     /**
      * @param cluster names this cluster in alerts
      * @param threads runs blocking tasks, each on a thread of its own
      */
-    public AlertSender(String cluster, Targets targets, Executor threads) {
+    public AlertSender(String cluster, List<AlertTarget> targets, Executor threads) {
         this.cluster = cluster;
         this.targets = targets;
         this.threads = threads;
+    }
+
+    /** The subject of a mail, and the beginning of a webhook's text. */
+    static String heading(String cluster, Alert alert) {
+        return "[keelfs " + cluster + "] " + (alert.over() ? "over" : "alert");
     }
 
     /**
      * Begins to deliver an alert.
      *
      * @return completes once each target has accepted the alert or has failed all attempts. It
-     *     never completes if this sender is closed first, because another server must then take
-     *     over
+     *     never completes if a newer message replaces this one, or if this sender is closed first,
+     *     because another server must then take over
      */
     CompletableFuture<?> send(Alert alert) {
         LOG.warn("{}: {}", alert.over() ? "Over" : "ALERT", alert.text());
-        var deliveries = new ArrayList<CompletableFuture<?>>();
-        if (!targets.webhook.isEmpty()) {
-            deliveries.add(deliver(alert, "alert-webhook", this::post));
-        }
-        if (!targets.mail.isEmpty()) {
-            deliveries.add(deliver(alert, "alert-mail", this::mail));
-        }
-        return CompletableFuture.allOf(deliveries.toArray(CompletableFuture<?>[]::new));
+        return CompletableFuture.allOf(
+                targets.stream()
+                        .map(target -> deliver(alert, target))
+                        .toArray(CompletableFuture<?>[]::new));
     }
 
-    private CompletableFuture<?> deliver(Alert alert, String to, Way way) {
+    /** Sends an alert and its end to each target, without retries, and returns the results. */
+    public List<AlertDelivery> test(String server) throws InterruptedException {
+        String text = "this is a test from metadata server " + server;
+        long nowMs = System.currentTimeMillis();
+        var results = new ArrayList<AlertDelivery>();
+        for (AlertTarget target : targets) {
+            var result = AlertDelivery.newBuilder().setSetting(target.setting());
+            try {
+                target.send(cluster, new Alert("test", text, nowMs, false));
+                target.send(cluster, new Alert("test", text, nowMs, true));
+            } catch (IOException e) {
+                result.setFailure(describe(e));
+            }
+            results.add(result.build());
+        }
+        return results;
+    }
+
+    private CompletableFuture<?> deliver(Alert alert, AlertTarget target) {
+        var topic = new Topic(target, alert.key());
+        var delivery = new Delivery(new CountDownLatch(1), new CountDownLatch(1));
+        Delivery earlier = latest.put(topic, delivery);
+        if (earlier != null) {
+            earlier.stop.countDown();
+        }
         var finished = new CompletableFuture<Boolean>();
         threads.execute(
                 () -> {
-                    if (repeat(alert, to, way)) {
-                        finished.complete(true);
+                    try {
+                        if (earlier != null) {
+                            earlier.ended.await();
+                        }
+                        if (repeat(alert, target, delivery.stop)) {
+                            finished.complete(true);
+                        }
+                    } catch (InterruptedException _) {
+                        Thread.currentThread().interrupt();
+                    } finally {
+                        latest.remove(topic, delivery);
+                        delivery.ended.countDown();
                     }
                 });
         return finished;
     }
 
-    /**
-     * Returns false if the sender was closed before the delivery had finished.
-     *
-     * @param to name of the setting that holds the address. The address itself is not logged,
-     *     because it may contain a secret and logs are shared
-     */
-    private boolean repeat(Alert alert, String to, Way way) {
+    /** Returns false if the delivery was stopped before it had finished. */
+    private boolean repeat(Alert alert, AlertTarget target, CountDownLatch stop)
+            throws InterruptedException {
         long pauseMs = PAUSE_MS;
-        try {
-            for (int attempt = 1; ; attempt++) {
-                try {
-                    way.send(alert);
-                    return true;
-                } catch (IOException e) {
-                    LOG.warn("The alert did not reach {}: {}", to, e.getMessage());
-                }
-                if (attempt == ATTEMPTS || closed.await(pauseMs, TimeUnit.MILLISECONDS)) {
-                    // An error causes an alert. The failure of that alert must not cause the next
-                    // one.
+        for (int attempt = 1; ; attempt++) {
+            try {
+                target.send(cluster, alert);
+                return true;
+            } catch (IOException e) {
+                LOG.warn("The alert did not reach {}: {}", target.setting(), describe(e));
+            }
+            boolean isLast = attempt == ATTEMPTS;
+            if (isLast || closed || stop.await(pauseMs, TimeUnit.MILLISECONDS)) {
+                if (isLast || closed) {
+                    // An error causes an alert, whose failure must not cause the next one.
                     LOG.atLevel(LogErrorAlerts.isOfMember(alert.key()) ? Level.WARN : Level.ERROR)
-                            .log("Gave up sending an alert to {}: {}", to, alert.text());
-                    return attempt == ATTEMPTS;
+                            .log("Gave up sending an alert to {}: {}", target.setting(), alert.text());
                 }
-                pauseMs *= 2;
+                return isLast;
             }
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            return false;
+            pauseMs *= 2;
         }
     }
 
-    private void post(Alert alert) throws IOException, InterruptedException {
-        var body = new LinkedHashMap<String, Object>();
-        body.put("cluster", cluster);
-        body.put("state", alert.over() ? "over" : "alert");
-        body.put("key", alert.key());
-        body.put("text", alert.text());
-        body.put("since", Instant.ofEpochMilli(alert.sinceMs()).toString());
-        var request =
-                HttpRequest.newBuilder(URI.create(targets.webhook))
-                        .timeout(TIMEOUT)
-                        .header("Content-Type", "application/json")
-                        .POST(
-                                HttpRequest.BodyPublishers.ofByteArray(
-                                        new ObjectMapper().writeValueAsBytes(body)))
-                        .build();
-        try (var client = HttpClient.newBuilder().connectTimeout(TIMEOUT).build()) {
-            int status = client.send(request, HttpResponse.BodyHandlers.discarding()).statusCode();
-            if (status / 100 != 2) {
-                throw new IOException("answered " + status);
-            }
-        }
-    }
-
-    private void mail(Alert alert) throws IOException, InterruptedException {
-        String text =
-                """
-                To: %s
-                Subject: [keelfs %s] %s
-                Content-Type: text/plain; charset=utf-8
-
-                %s
-                since %s
-                """
-                        .formatted(
-                                targets.mail,
-                                cluster,
-                                alert.over() ? "over" : "alert",
-                                alert.text(),
-                                Instant.ofEpochMilli(alert.sinceMs()));
-        Process process =
-                new ProcessBuilder(targets.sendmail.toString(), "-t", "-i")
-                        .redirectErrorStream(true)
-                        .redirectOutput(ProcessBuilder.Redirect.DISCARD)
-                        .start();
-        try (OutputStream input = process.getOutputStream()) {
-            input.write(text.getBytes(StandardCharsets.UTF_8));
-        }
-        if (!process.waitFor(TIMEOUT.toSeconds(), TimeUnit.SECONDS)) {
-            process.destroyForcibly();
-            throw new IOException(targets.sendmail + " does not end");
-        }
-        if (process.exitValue() != 0) {
-            throw new IOException(targets.sendmail + " ended with " + process.exitValue());
-        }
+    private static String describe(IOException failure) {
+        String text = Objects.requireNonNullElse(failure.getMessage(), failure.toString());
+        String line = text.replaceAll("[\\s\\p{Cc}]+", " ").strip();
+        return line.substring(0, Math.min(line.length(), FAILURE_CHARS_MAX));
     }
 
     @Override
     public void close() {
-        closed.countDown();
+        closed = true;
+        latest.values().forEach(delivery -> delivery.stop.countDown());
     }
 }

@@ -87,8 +87,7 @@ public final class Monitor implements Runnable, AutoCloseable {
         this.space = new SpaceHistory(rows);
         SentAlerts earlier = rows.sentAlerts();
         this.alerts = new Alerts(earlier.open(), System.currentTimeMillis());
-        // Only the last message on each problem is repeated, because deliveries overtake each
-        // other.
+        // Only the last message on each problem is repeated, because it replaces the earlier ones.
         var last = new LinkedHashMap<String, Alert>();
         earlier.undelivered().forEach(alert -> last.put(alert.key(), alert));
         this.unsent = new ArrayList<>(last.values());

@@ -5,26 +5,11 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import com.sun.net.httpserver.HttpServer;
-import java.io.IOException;
-import java.net.InetAddress;
-import java.net.InetSocketAddress;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.BlockingQueue;
-import java.util.concurrent.Executors;
-import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicInteger;
-import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.config.ConfigException;
 import org.keelfs.config.ConfigFile;
 import org.keelfs.metadata.MetadataConfig;
@@ -117,49 +102,25 @@ final class AlertsTest {
     }
 
     @Test
-    void alertsReachAWebAddressAndAMailBox(@TempDir Path directory)
-            throws IOException, InterruptedException {
-        BlockingQueue<String> posted = new LinkedBlockingQueue<>();
-        var answers = new AtomicInteger();
-        var receiver =
-                HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
-        receiver.createContext(
-                "/hook",
-                exchange -> {
-                    try (exchange) {
-                        byte[] body = exchange.getRequestBody().readAllBytes();
-                        posted.add(new String(body, StandardCharsets.UTF_8));
-                        // The first answer is an error, so that the alert comes again.
-                        exchange.sendResponseHeaders(
-                                answers.incrementAndGet() == 1 ? 503 : 204, -1);
-                    }
-                });
-        receiver.start();
-        Path mail = directory.resolve("mail");
-        Path sendmail = directory.resolve("sendmail");
-        Files.writeString(
-                sendmail, "#!/bin/sh\ncat > " + mail + ".new; mv " + mail + ".new " + mail);
-        Files.setPosixFilePermissions(sendmail, PosixFilePermissions.fromString("rwx------"));
-        String hook = "http://127.0.0.1:" + receiver.getAddress().getPort() + "/hook";
-        try (var threads = Executors.newVirtualThreadPerTaskExecutor();
-                var sender =
-                        new AlertSender(
-                                "prod",
-                                new AlertSender.Targets(hook, "ops@example.org", sendmail),
-                                threads)) {
-            var _ = sender.send(new Alert("disk:3", "node 3 has a \"bad\" disk", 0, false));
-            for (int i = 0; i < 2; i++) {
-                String body = String.valueOf(posted.poll(20, TimeUnit.SECONDS));
-                assertTrue(body.contains("\"text\":\"node 3 has a \\\"bad\\\" disk\""), body);
-                assertTrue(body.contains("\"state\":\"alert\""), body);
+    void aServerRefusesMalformedMailSettingsAtItsStart() {
+        for (var setting :
+                List.of(
+                        Map.entry("alert-mail", "ops@"),
+                        Map.entry("alert-mail", ","),
+                        Map.entry("alert-smtp", "smtp://mail"),
+                        Map.entry("alert-smtp", "mail:smtp"),
+                        Map.entry("alert-smtp", "mail:70000"),
+                        Map.entry("alert-smtp", "user:secret@mail"))) {
+            var given = new HashMap<>(Map.of("alert-mail", "root"));
+            given.put(setting.getKey(), setting.getValue());
+            for (String required : List.of("data-dir", "ca", "cert", "key")) {
+                given.put(required, "/unused");
             }
-            Awaitility.await().until(() -> Files.exists(mail));
-            String text = Files.readString(mail);
-            assertTrue(
-                    text.startsWith("To: ops@example.org\nSubject: [keelfs prod] alert\n"), text);
-            assertTrue(text.contains("node 3 has a \"bad\" disk"), text);
-        } finally {
-            receiver.stop(0);
+            var refusal =
+                    assertThrows(
+                            ConfigException.class,
+                            () -> ConfigFile.conclude(MetadataConfig.class, given, Map.of(), "test"));
+            assertTrue(refusal.getMessage().contains(setting.getKey()), refusal.getMessage());
         }
     }
 }

@@ -5,7 +5,6 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
-import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
 import java.util.regex.Pattern;
@@ -97,11 +96,10 @@ final class LogErrorAlertsTest {
         var lines = new ListAppender<ILoggingEvent>();
         lines.start();
         logger.addAppender(lines);
-        // No server listens on port 1.
-        var targets = new AlertSender.Targets("http://127.0.0.1:1/", "", Path.of("unused"));
-        var sender = new AlertSender("prod", targets, Runnable::run);
-        sender.close(); // A closed sender gives up after its first attempt.
-        try {
+        try (var mailbox = new Mailbox()) {
+            var refusing = new MailTarget("nobody@example.org", mailbox.address());
+            var sender = new AlertSender("prod", List.of(refusing), Runnable::run);
+            sender.close(); // A closed sender gives up after its first attempt.
             var _ = sender.send(alert);
         } finally {
             logger.detachAppender(lines);
@@ -117,7 +115,7 @@ final class LogErrorAlertsTest {
     }
 
     @Test
-    void aBrokenWebhookIsAnErrorButDoesNotRenewTheAlertAboutThatError() {
+    void aFailedDeliveryIsAnErrorButDoesNotRenewTheAlertAboutThatError() {
         assertEquals(Level.ERROR, lastLevel(new Alert("disk:3", "a bad disk", AT, false)));
         Concern error = LogErrorAlerts.of(status(AT, 0, 0), AT).getFirst();
         for (boolean over : new boolean[] {false, true}) {

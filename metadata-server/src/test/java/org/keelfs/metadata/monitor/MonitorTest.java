@@ -6,9 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import java.io.IOException;
 import java.lang.reflect.Proxy;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -41,6 +39,7 @@ final class MonitorTest {
                     .build();
 
     @TempDir Path directory;
+    private final Mailbox mailbox = new Mailbox();
     private LocalLog log;
     private AlertSender sender;
 
@@ -52,25 +51,22 @@ final class MonitorTest {
                         StoreBudget.SMALL,
                         Thread.ofPlatform().factory(),
                         _ -> {});
-        Path mail = Files.createFile(directory.resolve("mail"));
-        Path sendmail = Files.writeString(directory.resolve("send"), "#!/bin/sh\ncat >> " + mail);
-        Files.setPosixFilePermissions(sendmail, PosixFilePermissions.fromString("rwx------"));
-        sender =
-                new AlertSender(
-                        "prod",
-                        new AlertSender.Targets("", "ops@example.org", sendmail),
-                        Runnable::run);
+        sender = senderTo("ops@example.org");
+    }
+
+    private AlertSender senderTo(String recipient) {
+        return new AlertSender(
+                "prod", List.of(new MailTarget(recipient, mailbox.address())), Runnable::run);
     }
 
     @AfterEach
     void close() {
         log.close();
+        mailbox.close();
     }
 
-    private long mails(String text) throws IOException {
-        return Files.readAllLines(directory.resolve("mail")).stream()
-                .filter(line -> line.contains(text))
-                .count();
+    private long mails(String text) {
+        return mailbox.mails().stream().filter(mail -> mail.contains(text)).count();
     }
 
     /** A term with one look at the cluster: a closed monitor ends after its first look. */
@@ -118,11 +114,7 @@ final class MonitorTest {
     @Test
     void theNextLeaderDeliversAnAlertThatTheLastOneCouldNot() throws IOException {
         AlertSender working = sender;
-        sender =
-                new AlertSender(
-                        "prod",
-                        new AlertSender.Targets("", "ops@example.org", Path.of("/bin/false")),
-                        Runnable::run);
+        sender = senderTo("nobody@example.org");
         sender.close(); // The server ends before its second attempt.
         lookOnce(log);
 
@@ -167,7 +159,7 @@ final class MonitorTest {
         var watch = new LeaderWatch("a", sender);
         watch.onView(view("", 0), 1_000);
         watch.onView(view("a", 0), 60_000); // Elected, but it takes no calls.
-        assertEquals(0, mails("Subject"));
+        assertEquals(0, mails("[keelfs"));
 
         watch.onView(view("", 0), 61_000);
         watch.onView(view("", 0), 200_000);
@@ -186,7 +178,7 @@ final class MonitorTest {
             watch.onView(view("", 0), 100_000);
         }
 
-        assertEquals(0, mails("Subject"));
+        assertEquals(0, mails("[keelfs"));
     }
 
     @Test
