@@ -64,6 +64,9 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
      */
     private static final int REPLIES_RESERVE_BYTES = 2 * FrameCodec.FRAME_BYTES_MAX;
 
+    /** A frame may take a packet of its own, so it wears the keys like this many further bytes. */
+    private static final int PACKET_BYTES = 1_200;
+
     private final Channel channel;
     private final RpcConfig config;
     private final RpcStatistics statistics;
@@ -79,6 +82,7 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
 
     private final CallFactory outgoing;
     private final AtomicLong replyBytes = new AtomicLong();
+    private final AtomicLong keyBytes = new AtomicLong();
     private final ProgressMark progress = new ProgressMark();
     private final ProgressMark progressOfProcess;
 
@@ -142,6 +146,14 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
 
     void tellProgress(long id) {
         onLoop(() -> sendProgress(id));
+    }
+
+    /**
+     * Returns whether the keys have protected so much that they should be replaced. Only a new
+     * connection does that, because Netty can start a key update in neither BoringSSL nor quiche.
+     */
+    boolean isWorn() {
+        return keyBytes.get() >= config.keyBytesMax();
     }
 
     boolean isClosed() {
@@ -320,6 +332,7 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
         frame.writeTo(channel);
         wroteSinceCheck = true;
         statistics.onFrameOut(frame.length());
+        keyBytes.addAndGet(frame.length() + PACKET_BYTES);
         return true;
     }
 
@@ -366,6 +379,7 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
     public void channelRead(ChannelHandlerContext ctx, Object message) throws Exception {
         var frame = (ByteBuf) message;
         statistics.onFrameIn(frame.readableBytes());
+        keyBytes.addAndGet(frame.readableBytes() + PACKET_BYTES);
         try {
             onFrame(frame);
         } finally {

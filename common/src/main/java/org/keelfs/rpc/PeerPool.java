@@ -41,7 +41,8 @@ final class PeerPool implements RpcClient {
                             port,
                             expected,
                             incoming,
-                            transport.config().backoffMaxMs());
+                            transport.config().backoffMaxMs(),
+                            true);
         }
     }
 

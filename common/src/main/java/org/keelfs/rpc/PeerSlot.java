@@ -13,6 +13,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -55,6 +56,7 @@ final class PeerSlot {
     private final RpcHandler incoming;
     private final CallFactory outgoing;
     private final int unreachableBackoffMs;
+    private final boolean isPooled;
 
     private final ArrayDeque<RpcCall> waiting = new ArrayDeque<>();
     private volatile @Nullable Link link;
@@ -84,6 +86,7 @@ final class PeerSlot {
     /**
      * @param unreachableBackoffMs maximum backoff before the next attempt, unless the peer refused
      *     the connection
+     * @param isPooled whether the peer keeps no state for a connection, so that it can be replaced
      */
     PeerSlot(
             RpcTransport transport,
@@ -92,7 +95,9 @@ final class PeerSlot {
             int port,
             ExpectedPeer expected,
             RpcHandler incoming,
-            int unreachableBackoffMs) {
+            int unreachableBackoffMs,
+            boolean isPooled) {
+        this.isPooled = isPooled;
         this.unreachableBackoffMs = unreachableBackoffMs;
         this.transport = transport;
         this.config = transport.config();
@@ -292,8 +297,8 @@ final class PeerSlot {
         link = up;
         channel = succeeded.channel;
         up.onClose(() -> onLost(up));
-        if (expected.role() == Role.NODE) {
-            closeWhenIdle(up);
+        if (isPooled) {
+            watch(up);
         }
         RpcCall call;
         while ((call = waiting.poll()) != null) {
@@ -306,32 +311,41 @@ final class PeerSlot {
         }
     }
 
-    /**
-     * Closes the connection once it is idle, because each storage node would otherwise hold
-     * connections from all mounts. The connection is first removed from its slot and closed one
-     * ping interval later, because another thread may just have chosen it for a call.
-     */
-    private void closeWhenIdle(Link up) {
+    /** Retires the connection once it is idle or worn, and closes it after its last call. */
+    private void watch(Link up) {
         var idlePings = new AtomicInteger();
+        var isRetired = new AtomicBoolean();
         var checks =
                 loop.scheduleWithFixedDelay(
                         () -> {
-                            if (link != up) {
-                                if (!up.hasCalls()) {
-                                    up.close("the connection is idle");
-                                }
-                            } else if (isUsed || up.hasCalls()) {
-                                isUsed = false;
-                                idlePings.set(0);
-                            } else if (idlePings.incrementAndGet() >= IDLE_PINGS) {
-                                isIdle = true;
-                                link = null;
+                            if (link == up) {
+                                maybeRetire(up, idlePings);
+                            } else if (isRetired.getAndSet(true) && !up.hasCalls()) {
+                                // One interval has passed for a thread that had just chosen it.
+                                up.close("the connection is idle");
                             }
                         },
                         config.pingMs(),
                         config.pingMs(),
                         TimeUnit.MILLISECONDS);
         up.onClose(() -> checks.cancel(false));
+    }
+
+    /**
+     * Gives up an idle connection to a storage node, which would otherwise hold connections from
+     * all mounts. A worn connection takes calls until its successor is up.
+     */
+    private void maybeRetire(Link up, AtomicInteger idlePings) {
+        if (isUsed || up.hasCalls()) {
+            isUsed = false;
+            idlePings.set(0);
+            if (up.isWorn() && attempt == null && !closed) {
+                begin(new Attempt());
+            }
+        } else if (expected.role() == Role.NODE && idlePings.incrementAndGet() >= IDLE_PINGS) {
+            isIdle = true;
+            link = null;
+        }
     }
 
     private void onLost(Link lost) {

@@ -21,6 +21,8 @@ package org.keelfs.rpc;
  * @param backoffFirstMs backoff after the first failed connection attempt; it doubles after each
  *     further failure
  * @param backoffMaxMs maximum backoff
+ * @param keyBytesMax traffic after which a pool replaces a connection, and with it the keys; see
+ *     {@link Link#isWorn}
  * @param kind the protocol of outgoing connections
  */
 public record RpcConfig(
@@ -34,6 +36,7 @@ public record RpcConfig(
         int incomingCallsMax,
         int backoffFirstMs,
         int backoffMaxMs,
+        long keyBytesMax,
         TransportKind kind) {
     private static final long MIB = 1 << 20;
 
@@ -43,6 +46,12 @@ public record RpcConfig(
      */
     private static final int LOOPS =
             Math.clamp(Runtime.getRuntime().availableProcessors() / 2, 1, 8);
+
+    /**
+     * One key of AES-GCM may protect about 360 GiB in TLS (RFC 8446, section 5.5), and 2^28 packets
+     * of up to 2 KiB in QUIC (RFC 9001, appendix B.1.1). This is less than half of either.
+     */
+    private static final long KEY_BYTES_MAX = 128L << 30;
 
     /** Defaults that suit a cluster of several hosts. */
     public static final RpcConfig DEFAULT =
@@ -57,6 +66,7 @@ public record RpcConfig(
                     16_384,
                     50,
                     2_000,
+                    KEY_BYTES_MAX,
                     TransportKind.TCP);
 
     /** A copy with another number of event loops; 0 keeps the number. */
@@ -83,6 +93,7 @@ public record RpcConfig(
                 incomingCallsMax,
                 backoffFirstMs,
                 ms,
+                keyBytesMax,
                 kind);
     }
 
@@ -99,7 +110,25 @@ public record RpcConfig(
                 incomingCallsMax,
                 backoffFirstMs,
                 backoffMaxMs,
+                keyBytesMax,
                 other);
+    }
+
+    /** Returns a copy that replaces connections after a different amount of traffic. */
+    RpcConfig withKeyBytesMax(long bytes) {
+        return new RpcConfig(
+                eventLoops,
+                connectTimeoutMs,
+                pingMs,
+                requestBytesMax,
+                incomingBytesMax,
+                incomingTotalBytesMax,
+                replyBytesMax,
+                incomingCallsMax,
+                backoffFirstMs,
+                backoffMaxMs,
+                bytes,
+                kind);
     }
 
     /** Returns a copy with a different connect timeout. */
@@ -131,6 +160,7 @@ public record RpcConfig(
                 incomingCallsMax,
                 backoffFirstMs,
                 backoffMaxMs,
+                keyBytesMax,
                 kind);
     }
 }

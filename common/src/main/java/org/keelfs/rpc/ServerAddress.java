@@ -46,7 +46,7 @@ final class ServerAddress {
         var expected = ExpectedPeer.any(Role.METADATA);
         this.host = host;
         this.port = port;
-        this.main = new PeerSlot(transport, loop, host, port, expected, incoming, BACKOFF_MS);
+        this.main = new PeerSlot(transport, loop, host, port, expected, incoming, BACKOFF_MS, false);
         this.side =
                 new PeerSlot(
                         transport,
@@ -55,7 +55,8 @@ final class ServerAddress {
                         port,
                         expected,
                         RpcTransport::takeNoCall,
-                        BACKOFF_MS);
+                        BACKOFF_MS,
+                        false);
     }
 
     /**

@@ -21,8 +21,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -118,6 +120,35 @@ class RpcTransportTest {
             peer.call(Rpcs.SECTORS, body(""), List.of(), TIMEOUT_MS).get().release();
             await(() -> server.statistics().connections() == 0);
             peer.call(Rpcs.SECTORS, body(""), List.of(), TIMEOUT_MS).get().release();
+        }
+    }
+
+    @Test
+    void aConnectionWithWornKeysIsReplacedAndNoCallFails() throws Exception {
+        var config = RpcConfig.DEFAULT.withKind(kind).withPingMs(150).withKeyBytesMax(20_000);
+        var held = new CompletableFuture<RpcRequest>();
+        Set<RpcPeer> connections = ConcurrentHashMap.newKeySet();
+        RpcHandler handler =
+                request -> {
+                    connections.add(request.peer());
+                    if (!held.complete(request)) {
+                        echo(request);
+                    }
+                };
+        try (var server = new RpcTransport(node, config);
+                var mount = new RpcTransport(client, config)) {
+            int port = server.listen(loopback(), ALL, handler).address().getPort();
+            RpcClient peer = mount.connectToNode("node1", "127.0.0.1", port, 1);
+            var slow = peer.call(Rpcs.SECTORS, body(""), List.of(), TIMEOUT_MS);
+            long untilNs = System.nanoTime() + TIMEOUT_MS * 1_000_000L / 2;
+            while (connections.size() < 4 && System.nanoTime() < untilNs) {
+                peer.call(Rpcs.SECTORS, body(""), List.of(), TIMEOUT_MS).get().release();
+            }
+            assertEquals(4, connections.size());
+
+            held.get().reply(body("late"));
+            slow.get().release();
+            await(() -> server.statistics().connections() == 1);
         }
     }
 
