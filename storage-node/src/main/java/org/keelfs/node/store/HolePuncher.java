@@ -24,6 +24,8 @@ public final class HolePuncher {
     private static final int O_CLOEXEC = 0x80000;
     private static final int FALLOC_FL_KEEP_SIZE = 1;
     private static final int FALLOC_FL_PUNCH_HOLE = 2;
+    private static final int ENOSYS = 38;
+    private static final int EOPNOTSUPP = 95;
 
     private final MethodHandle open;
     private final MethodHandle close;
@@ -53,11 +55,12 @@ public final class HolePuncher {
                                 ValueLayout.JAVA_INT,
                                 ValueLayout.JAVA_INT,
                                 ValueLayout.JAVA_LONG,
-                                ValueLayout.JAVA_LONG));
+                                ValueLayout.JAVA_LONG),
+                        Linker.Option.captureCallState("errno"));
     }
 
     /**
-     * Punches a hole over the range. Once the file system has rejected a call, later calls do
+     * Punches a hole over the range. Once the file system has said that it cannot, later calls do
      * nothing.
      */
     public void punch(Path file, long offset, long length) throws IOException {
@@ -71,14 +74,16 @@ public final class HolePuncher {
                 LOG.warn("{} cannot be opened to punch a hole; its space comes back later", file);
                 return;
             }
-            int result =
-                    (int)
-                            fallocate.invokeExact(
-                                    fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, offset, length);
-            int closed = (int) close.invokeExact(fd);
-            if (result != 0 || closed != 0) {
+            MemorySegment state = arena.allocate(Linker.Option.captureStateLayout());
+            int mode = FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE;
+            int result = (int) fallocate.invokeExact(state, fd, mode, offset, length);
+            int _ = (int) close.invokeExact(fd);
+            int errno = result == 0 ? 0 : state.get(ValueLayout.JAVA_INT, 0);
+            if (errno == EOPNOTSUPP || errno == ENOSYS) {
                 refused = true;
                 LOG.info("{}: the file system punches no holes; only compaction frees space", file);
+            } else if (errno != 0) {
+                LOG.warn("{}: punching a hole failed with errno {}; its space comes back later", file, errno);
             }
         } catch (Throwable e) {
             throw new IOException("punching a hole into " + file + ": " + e, e);
