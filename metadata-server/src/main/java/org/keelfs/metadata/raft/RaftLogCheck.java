@@ -1,7 +1,9 @@
 package org.keelfs.metadata.raft;
 
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import org.apache.ratis.server.raftlog.segmented.LogSegmentPath;
 import org.keelfs.base.AtomicFile;
 
@@ -11,11 +13,17 @@ final class RaftLogCheck {
 
     /**
      * After a kill, the last entries may be only in the page cache. Ratis reads them from there,
-     * and confirms them to the leader without a sync.
+     * and confirms them to the leader without a sync. If a sync has failed, Linux even regards their
+     * pages as written, so the open segment is written again. A segment is closed only after a
+     * successful sync.
      */
     static void sync(Path storage) throws IOException {
         for (Path file : RaftSnapshot.children(storage.resolve("current"))) {
             if (LogSegmentPath.matchLogSegment(file) != null) {
+                if (file.getFileName().toString().startsWith("log_inprogress_")) {
+                    // In place: a crash in between changes no byte.
+                    Files.write(file, Files.readAllBytes(file), StandardOpenOption.WRITE);
+                }
                 AtomicFile.fsync(file);
             }
         }

@@ -51,6 +51,9 @@ final class RaftPort implements RpcHandler, AutoCloseable {
     private volatile long syncedTerm = -1;
     private volatile long leaderHeardNs = System.nanoTime() - HEARD_NS;
 
+    /** Identifies the snapshot that is arriving. Confined to {@link #entries}. */
+    private String snapshotAttempt = "";
+
     /**
      * @param storage Ratis' directory of the group
      */
@@ -145,6 +148,7 @@ final class RaftPort implements RpcHandler, AutoCloseable {
             case INSTALL_SNAPSHOT -> {
                 var message = InstallSnapshotRequestProto.parseFrom(bytes);
                 state.setKnownIndex(check(rpc, request, message.getServerRequest()));
+                admit(message.getSnapshotChunk());
                 InstallSnapshotReplyProto reply = server.installSnapshot(message);
                 syncTerm(reply.getTerm());
                 if (message.getSnapshotChunk().getDone()) {
@@ -160,6 +164,20 @@ final class RaftPort implements RpcHandler, AutoCloseable {
             }
             case UNRECOGNIZED -> throw new IOException("unknown message");
         };
+    }
+
+    /**
+     * Deletes the earlier attempts when a snapshot begins to arrive, because Ratis keeps each in a
+     * directory of its own. Their remaining chunks are refused, since Ratis would complete a
+     * snapshot without the deleted files.
+     */
+    private void admit(InstallSnapshotRequestProto.SnapshotChunkProto chunk) throws IOException {
+        if (chunk.getRequestIndex() == 0) {
+            snapshotAttempt = chunk.getRequestId();
+            RaftSnapshot.deleteIncomplete(storage);
+        } else if (!chunk.getRequestId().equals(snapshotAttempt)) {
+            throw new IOException("another snapshot has begun to arrive");
+        }
     }
 
     /**

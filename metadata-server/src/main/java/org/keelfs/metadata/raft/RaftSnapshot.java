@@ -82,6 +82,11 @@ record RaftSnapshot(TermIndex last, long position, List<Path> files) implements 
         }
     }
 
+    /** Deletes the snapshots that did not arrive whole. */
+    static void deleteIncomplete(Path storage) throws IOException {
+        FileTrees.delete(storage.resolve("tmp"));
+    }
+
     @Override
     public TermIndex getTermIndex() {
         return last;

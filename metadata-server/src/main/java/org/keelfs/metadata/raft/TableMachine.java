@@ -67,11 +67,11 @@ final class TableMachine extends BaseStateMachine {
         this.storage = storage;
         this.events = events;
         this.applier = new Applier(store);
+        RaftSnapshot.deleteIncomplete(storage);
         load();
     }
 
     private void load() throws IOException {
-        FileTrees.delete(storage.resolve("tmp")); // Snapshots that did not arrive whole.
         RaftSnapshot latest = RaftSnapshot.latest(storage);
         if (latest != null) {
             if (latest.position() > store.position()) {

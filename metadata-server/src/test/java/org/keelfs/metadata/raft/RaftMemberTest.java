@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotResult;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -146,6 +147,20 @@ class RaftMemberTest {
         FileTrees.delete(third.directory.resolve("store")); // As after a crash in the replacement.
         third.start();
         awaitVolumes(202, third);
+    }
+
+    @Test
+    void aFollowerKeepsOnlyTheLatestAttemptToSendASnapshot() throws IOException {
+        awaitVolumes(1, second);
+        long term = RaftSnapshot.latest(second.storage()).getTerm();
+        for (String attempt : List.of("a", "b", "c")) {
+            assertEquals(InstallSnapshotResult.SUCCESS, first.sendChunk(second, term, attempt, 0));
+        }
+
+        assertThrows(IOException.class, () -> first.sendChunk(second, term, "b", 1));
+        assertEquals(InstallSnapshotResult.SUCCESS, first.sendChunk(second, term, "c", 1));
+        Path received = second.storage().resolve("tmp");
+        assertEquals(List.of(received.resolve("snapshot-c")), RaftSnapshot.children(received));
     }
 
     @Test

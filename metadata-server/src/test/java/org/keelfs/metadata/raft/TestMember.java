@@ -13,7 +13,11 @@ import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.Executors;
 import java.util.function.Consumer;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotResult;
+import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.protocol.RaftPeer;
+import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.keelfs.metadata.TestPorts;
 import org.keelfs.metadata.store.StoreBudget;
 import org.keelfs.security.pki.CertificateAuthority;
@@ -29,6 +33,7 @@ final class TestMember implements AutoCloseable {
     private final Consumer<Throwable> onFatal;
     private MemberFile file;
     private RaftMember raft;
+    private RaftLink link;
 
     TestMember(
             CertificateAuthority authority,
@@ -83,6 +88,23 @@ final class TestMember implements AutoCloseable {
         other.store(other.file.at(MemberFile.Stage.MEMBER));
     }
 
+    /** Sends one file of a snapshot that never ends, as a leader whose link keeps breaking. */
+    InstallSnapshotResult sendChunk(TestMember to, long term, String attempt, int index) throws IOException {
+        var group = RaftGroupId.valueOf(file.group()).toByteString();
+        var request = InstallSnapshotRequestProto.newBuilder().setLeaderTerm(term);
+        request.getServerRequestBuilder()
+                .setRequestorId(ByteString.copyFromUtf8(file.id()))
+                .setReplyId(ByteString.copyFromUtf8(to.file.id()))
+                .getRaftGroupIdBuilder()
+                .setId(group);
+        var chunk = request.getSnapshotChunkBuilder().setRequestId(attempt).setRequestIndex(index);
+        chunk.getTermIndexBuilder().setTerm(term).setIndex(1_000_000);
+        chunk.addFileChunksBuilder()
+                .setFilename("sm/" + index)
+                .setData(ByteString.copyFromUtf8("rows"));
+        return link.installSnapshot(request.build()).getResult();
+    }
+
     void snapshot() throws IOException {
         RaftMember.await(raft.snapshot(), RaftMember.SNAPSHOT_MS);
     }
@@ -93,7 +115,7 @@ final class TestMember implements AutoCloseable {
     }
 
     void start() throws IOException {
-        var link =
+        link =
                 new RaftLink(identity, new InetSocketAddress(self.getHost(), self.getRaftPort()));
         var host =
                 new RaftMember.Setup(
