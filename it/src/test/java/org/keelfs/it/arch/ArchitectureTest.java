@@ -553,6 +553,7 @@ final class ArchitectureTest {
         @Test
         void picocliAndTarStayInTheirPackages() {
             only("org.apache.commons.compress..", "client.transfer");
+            only("jakarta.mail..", "metadata.monitor");
             only("picocli..", "cli..");
         }
     }
