@@ -46,7 +46,8 @@ final class ServerAddress {
         var expected = ExpectedPeer.any(Role.METADATA);
         this.host = host;
         this.port = port;
-        this.main = new PeerSlot(transport, loop, host, port, expected, incoming, BACKOFF_MS, false);
+        this.main =
+                new PeerSlot(transport, loop, host, port, expected, incoming, BACKOFF_MS, false);
         this.side =
                 new PeerSlot(
                         transport,

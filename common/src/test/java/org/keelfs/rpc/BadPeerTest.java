@@ -423,7 +423,8 @@ METADATA | NODE     | -1 | OK          | ''
                             listener.getLocalPort(),
                             ExpectedPeer.any(Role.METADATA),
                             RpcTransport::takeNoCall,
-                            1);
+                            1,
+                            true);
             Runnable call =
                     () -> {
                         var _ =

@@ -25,8 +25,8 @@ import org.keelfs.wire.proto.MetadataProto.TestAlertReply;
 
 /**
  * The cluster monitoring that runs only on the leader. This handler is placed in front of the
- * services: it serves DASHBOARD and TEST_ALERT calls, and DIAGNOSE calls for the server itself, and forwards all
- * others. Thread-safe.
+ * services: it serves DASHBOARD and TEST_ALERT calls, and DIAGNOSE calls for the server itself, and
+ * forwards all others. Thread-safe.
  */
 final class MonitorParts implements RpcHandler, AutoCloseable {
     private final Closer open = new Closer();

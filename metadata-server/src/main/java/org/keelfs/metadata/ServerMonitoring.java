@@ -66,7 +66,9 @@ final class ServerMonitoring implements AutoCloseable {
         sender =
                 open.add(
                         new AlertSender(
-                                cluster.isEmpty() ? config.name() + " at " + config.host() : cluster,
+                                cluster.isEmpty()
+                                        ? config.name() + " at " + config.host()
+                                        : cluster,
                                 config.alertTargets(System.getenv()),
                                 threads));
         RpcMetrics.register(transport.statistics(), followerMeters);

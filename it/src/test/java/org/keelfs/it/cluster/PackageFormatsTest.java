@@ -18,9 +18,9 @@ import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * The tarball, the rpm and the image, each on a system without Java or a checkout, whose /tmp is noexec. Needs root and a
- * mirror of Debian. {@code -Dkeelfs.package.train=off} saves time by leaving out the start-up
- * caches and their checks.
+ * The tarball, the rpm and the image, each on a system without Java or a checkout, whose /tmp is
+ * noexec. Needs root and a mirror of Debian. {@code -Dkeelfs.package.train=off} saves time by
+ * leaving out the start-up caches and their checks.
  */
 @Timeout(value = 1800, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 @Tag(Tags.PACKAGE)
@@ -224,7 +224,8 @@ final class PackageFormatsTest {
     /** Builds the packages, and the hosts {@code tar} and {@code rpm}. Neither has ISA-L. */
     @BeforeAll
     static void build() {
-        try (var host = new Background(() -> DebianHost.create(directory.resolve("tar"), "rpm,zstd"))) {
+        try (var host =
+                new Background(() -> DebianHost.create(directory.resolve("tar"), "rpm,zstd"))) {
             bash(
                     """
                     unset KEELFS_CLASSPATH

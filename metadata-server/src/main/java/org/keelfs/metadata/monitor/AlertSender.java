@@ -138,7 +138,10 @@ public final class AlertSender implements AutoCloseable {
                 if (isLast || closed) {
                     // An error causes an alert, whose failure must not cause the next one.
                     LOG.atLevel(LogErrorAlerts.isOfMember(alert.key()) ? Level.WARN : Level.ERROR)
-                            .log("Gave up sending an alert to {}: {}", target.setting(), alert.text());
+                            .log(
+                                    "Gave up sending an alert to {}: {}",
+                                    target.setting(),
+                                    alert.text());
                 }
                 return isLast;
             }

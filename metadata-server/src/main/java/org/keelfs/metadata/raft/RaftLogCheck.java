@@ -13,9 +13,9 @@ final class RaftLogCheck {
 
     /**
      * After a kill, the last entries may be only in the page cache. Ratis reads them from there,
-     * and confirms them to the leader without a sync. If a sync has failed, Linux even regards their
-     * pages as written, so the open segment is written again. A segment is closed only after a
-     * successful sync.
+     * and confirms them to the leader without a sync. If a sync has failed, Linux even regards
+     * their pages as written, so the open segment is written again. A segment is closed only after
+     * a successful sync.
      */
     static void sync(Path storage) throws IOException {
         for (Path file : RaftSnapshot.children(storage.resolve("current"))) {

@@ -54,7 +54,8 @@ final class AlertSenderTest {
     private final BlockingQueue<Integer> answers = new LinkedBlockingQueue<>();
 
     private final ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
-    private final ThreadPoolExecutor deliveries = (ThreadPoolExecutor) Executors.newCachedThreadPool();
+    private final ThreadPoolExecutor deliveries =
+            (ThreadPoolExecutor) Executors.newCachedThreadPool();
     private HttpServer receiver;
 
     /** Returns HOST:PORT. */
@@ -164,8 +165,11 @@ final class AlertSenderTest {
                             new InputStreamReader(client.getInputStream(), StandardCharsets.UTF_8));
             List<String> lines = request.lines().takeWhile(line -> !line.isEmpty()).toList();
             server.connect(receiver.getAddress());
-            client.getOutputStream().write("HTTP/1.1 200 OK\r\n\r\n".getBytes(StandardCharsets.UTF_8));
-            var _ = threads.submit(() -> server.getInputStream().transferTo(client.getOutputStream()));
+            client.getOutputStream()
+                    .write("HTTP/1.1 200 OK\r\n\r\n".getBytes(StandardCharsets.UTF_8));
+            var _ =
+                    threads.submit(
+                            () -> server.getInputStream().transferTo(client.getOutputStream()));
             client.getInputStream().transferTo(server.getOutputStream());
             return lines.getFirst();
         }

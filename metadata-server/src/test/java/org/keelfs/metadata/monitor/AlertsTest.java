@@ -119,7 +119,9 @@ final class AlertsTest {
             var refusal =
                     assertThrows(
                             ConfigException.class,
-                            () -> ConfigFile.conclude(MetadataConfig.class, given, Map.of(), "test"));
+                            () ->
+                                    ConfigFile.conclude(
+                                            MetadataConfig.class, given, Map.of(), "test"));
             assertTrue(refusal.getMessage().contains(setting.getKey()), refusal.getMessage());
         }
     }

@@ -89,7 +89,8 @@ final class TestMember implements AutoCloseable {
     }
 
     /** Sends one file of a snapshot that never ends, as a leader whose link keeps breaking. */
-    InstallSnapshotResult sendChunk(TestMember to, long term, String attempt, int index) throws IOException {
+    InstallSnapshotResult sendChunk(TestMember to, long term, String attempt, int index)
+            throws IOException {
         var group = RaftGroupId.valueOf(file.group()).toByteString();
         var request = InstallSnapshotRequestProto.newBuilder().setLeaderTerm(term);
         request.getServerRequestBuilder()
@@ -115,8 +116,7 @@ final class TestMember implements AutoCloseable {
     }
 
     void start() throws IOException {
-        link =
-                new RaftLink(identity, new InetSocketAddress(self.getHost(), self.getRaftPort()));
+        link = new RaftLink(identity, new InetSocketAddress(self.getHost(), self.getRaftPort()));
         var host =
                 new RaftMember.Setup(
                         self,

@@ -83,7 +83,10 @@ public final class HolePuncher {
                 refused = true;
                 LOG.info("{}: the file system punches no holes; only compaction frees space", file);
             } else if (errno != 0) {
-                LOG.warn("{}: punching a hole failed with errno {}; its space comes back later", file, errno);
+                LOG.warn(
+                        "{}: punching a hole failed with errno {}; its space comes back later",
+                        file,
+                        errno);
             }
         } catch (Throwable e) {
             throw new IOException("punching a hole into " + file + ": " + e, e);
