@@ -37,17 +37,6 @@
       <groupId>com.github.davidmoten</groupId>
       <artifactId>subethasmtp</artifactId>
       <scope>test</scope>
-      <exclusions>
-        <!-- angus-mail brings the mail API and its implementation. -->
-        <exclusion>
-          <groupId>com.sun.mail</groupId>
-          <artifactId>*</artifactId>
-        </exclusion>
-        <exclusion>
-          <groupId>jakarta.mail</groupId>
-          <artifactId>*</artifactId>
-        </exclusion>
-      </exclusions>
     </dependency>
     <dependency>
       <groupId>org.awaitility</groupId>
