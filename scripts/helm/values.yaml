@@ -67,7 +67,9 @@ storageClass:
   default: false
   # Delete removes the files together with their claim. Retain keeps them.
   reclaimPolicy: Delete
-  # Any of ro, nosuid, nodev and noexec.
+  # With Delete, how long the files of a deleted claim are kept, such as 7d. `keelfs csi undelete` brings them back.
+  keepDeleted: ""
+  # Any of ro, nosuid, nodev, noexec, noatime and nodiratime.
   mountOptions: []
 
 snapshots:

@@ -46,6 +46,10 @@ spec:
             - --csi-address=/csi/csi.sock
             # With a short timeout, an event would show "deadline exceeded" instead of the driver's own error.
             - --timeout=60s
+            {{- if eq . "provisioner" }}
+            # Passes the namespace and the name of each claim, for `keelfs csi list`.
+            - --extra-create-metadata
+            {{- end }}
             {{- if eq . "resizer" }}
             # A claim can grow while it is in use, so the resizer need not watch all pods.
             - --handle-volume-inuse-error=false

@@ -6,6 +6,6 @@ metadata:
 spec:
   attachRequired: false
   podInfoOnMount: false
-  # Otherwise kubelet would change the group of every file in a claim whenever a pod starts.
+  # kubelet passes the fsGroup of a pod to the driver, which applies it once, and not whenever a pod starts.
   fsGroupPolicy: None
   volumeLifecycleModes: [Persistent]

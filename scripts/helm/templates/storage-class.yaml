@@ -12,6 +12,10 @@ provisioner: {{ .Values.driverName | quote }}
 allowVolumeExpansion: true
 volumeBindingMode: Immediate
 reclaimPolicy: {{ .Values.storageClass.reclaimPolicy }}
+{{- with .Values.storageClass.keepDeleted }}
+parameters:
+  keepDeleted: {{ . | quote }}
+{{- end }}
 {{- with .Values.storageClass.mountOptions }}
 mountOptions: {{- toYaml . | nindent 2 }}
 {{- end }}

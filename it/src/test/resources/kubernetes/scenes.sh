@@ -55,7 +55,7 @@ END
     {
         helm template first "$CHART" --set "$values"
         helm template second "$CHART" --set "$values,driverName=second.keelfs.org,storageClass.default=true" \
-            --set 'imagePullSecrets={registry},mount.options={noatime},storageClass.mountOptions={noexec}'
+            --set 'imagePullSecrets={registry},mount.options={noatime},storageClass.mountOptions={noexec,noatime}'
     } | kubectl apply --dry-run=server --validate=strict --output name --filename - >objects.txt
     [ -z "$(sort objects.txt | uniq -d)" ] || die "two releases share an object: $(sort objects.txt | uniq -d)"
 }
@@ -76,10 +76,13 @@ install_chart() {
         on "$node" ctr --namespace k8s.io images tag "$image" docker.io/library/{keelfs:old,keelfs:new,busybox:1.37}
     done
     keelfs csi secret --volume main | kubectl apply --filename -
-    helm install keelfs "$CHART" --set image=keelfs:old,sidecars.enabled=false --set "mount.options={syncfs=$2}"
+    helm install keelfs "$CHART" --set image=keelfs:old,sidecars.enabled=false,storageClass.keepDeleted=7d \
+        --set "mount.options={syncfs=$2}"
     await_rollout
-    await test -S "/proc/$(controller_socket | cut -d / -f 6-)"
+    await_controller
 }
+
+await_controller() { await test -S "/proc/$(controller_socket | cut -d / -f 6-)"; }
 
 # Prints a path by which the host reaches the controller's socket, through the namespaces of the cluster and the node.
 controller_socket() {
@@ -130,7 +133,8 @@ spec:
 END
 }
 
-# create_pod NAME NODE READ_ONLY SCRIPT: the pod runs as an ordinary user, and has the claim at /data.
+# create_pod NAME NODE READ_ONLY SCRIPT: the pod runs as an ordinary user, and has the claim at /data. The variables
+# CLAIM and CONTEXT name another claim and another security context.
 create_pod() {
     kubectl apply --filename - <<END
 apiVersion: v1
@@ -140,7 +144,7 @@ spec:
   nodeSelector: {kubernetes.io/hostname: $2}
   restartPolicy: Never
   terminationGracePeriodSeconds: 1
-  securityContext: {runAsUser: 1000, runAsGroup: 1000}
+  securityContext: {${CONTEXT:-runAsUser: 1000, runAsGroup: 1000}}
   containers:
     - name: main
       image: base:1
@@ -148,7 +152,7 @@ spec:
       workingDir: /tmp
       volumeMounts: [{name: data, mountPath: /data}, {name: usr, mountPath: /usr, readOnly: true}, {name: tmp, mountPath: /tmp}]
   volumes:
-    - {name: data, persistentVolumeClaim: {claimName: shared, readOnly: $3}}
+    - {name: data, persistentVolumeClaim: {claimName: ${CLAIM:-shared}, readOnly: $3}}
     - {name: usr, hostPath: {path: /usr}}
     - {name: tmp, emptyDir: {}}
 END
@@ -282,6 +286,80 @@ read_only_pod_cannot_write() {
     prints 'Read-only file system' inside reader 'touch /data/new'
     kubectl delete pod reader
     applications_work
+}
+
+class_keeps_deleted() { kubectl get storageclass keelfs --output 'jsonpath={.parameters.keepDeleted}'; }
+
+in_controller() { kubectl exec deployment/keelfs-controller -- keelfs "$@"; }
+
+# bind_uploads ID: creates the claim "uploads" as docs/operations/kubernetes.md does after `keelfs csi undelete`.
+bind_uploads() {
+    kubectl apply --filename - <<END
+apiVersion: v1
+kind: PersistentVolume
+metadata:
+  name: $1
+  annotations: {pv.kubernetes.io/provisioned-by: csi.keelfs.org}
+spec:
+  storageClassName: keelfs
+  accessModes: [ReadWriteMany]
+  capacity: {storage: 1Gi}
+  persistentVolumeReclaimPolicy: Delete
+  claimRef: {namespace: default, name: uploads}
+  csi: {driver: csi.keelfs.org, volumeHandle: $1}
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: uploads}
+spec:
+  storageClassName: keelfs
+  accessModes: [ReadWriteMany]
+  resources: {requests: {storage: 1Gi}}
+END
+}
+
+# create_member NAME NODE USER: a pod with the claim "uploads" and the fsGroup 2000.
+create_member() {
+    CLAIM=uploads CONTEXT="runAsUser: $3, runAsGroup: $3, fsGroup: 2000" create_pod "$1" "$2" false 'sleep infinity'
+}
+
+# group_shares_files ID: the claim has a file that only root can read, and the mount option noatime.
+group_shares_files() {
+    on node1 install -m 0600 /etc/passwd "$MOUNT_POINT/claims/$1/data/imported"
+    bind_uploads "$1"
+    kubectl patch pv "$1" --patch '{"spec": {"mountOptions": ["noatime"]}}'
+    create_member first node1 1001
+    create_member second node2 1002
+    await_pod first
+    await_pod second
+    inside first 'grep -q root /data/imported; umask 007; echo one >/data/notes; sync /data/notes'
+    inside second 'echo two >>/data/notes'
+    prints '^default +uploads +/claims/pvc-2/data .* 1.0 GiB .* present' in_controller csi list
+}
+
+# keeps_access_times POD: a read by this pod changes no access time, unlike one in the other claim of its node.
+keeps_access_times() {
+    local read='echo x >/data/read; touch -a -d @1000 /data/read; cat /data/read >/dev/null; stat -c %X /data/read'
+    prints '^1000$' inside "$1" "$read"
+    prints '^[0-9]{10}$' inside writer "$read"
+}
+
+# delete_claim ID: does what the user and csi-provisioner do, except for the call of the controller.
+delete_claim() {
+    kubectl delete pod first second
+    kubectl delete pvc uploads
+    kubectl delete pv "$1"
+    await_controller
+}
+
+claim_comes_back() {
+    prints "^default +uploads +/kept/$1@.* deleted" in_controller csi list
+    in_controller csi undelete "$1"
+    bind_uploads "$1"
+    create_member third node2 1003
+    await_pod third
+    prints '^one two$' inside third 'xargs </data/notes'
+    kubectl delete pod third
 }
 
 # pod_waits_for_its_mount ID: a local directory at the path of the claim must not be mistaken for it.

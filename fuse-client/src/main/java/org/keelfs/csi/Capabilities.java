@@ -6,8 +6,10 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.Set;
 import java.util.stream.Stream;
+import org.keelfs.client.api.AtimePolicy;
 import org.keelfs.csi.proto.CsiProto.VolumeCapability;
 import org.keelfs.csi.proto.CsiProto.VolumeCapability.AccessMode.Mode;
 import org.keelfs.fuse.kernel.MountFlag;
@@ -22,7 +24,9 @@ final class Capabilities {
                     "ro", MountFlag.RO,
                     "nosuid", MountFlag.NOSUID,
                     "nodev", MountFlag.NODEV,
-                    "noexec", MountFlag.NOEXEC);
+                    "noexec", MountFlag.NOEXEC,
+                    "noatime", MountFlag.NOATIME,
+                    "nodiratime", MountFlag.NODIRATIME);
 
     /** Parameters with this prefix come from the sidecars, and not from the user. */
     private static final String RESERVED = "csi.storage.k8s.io/";
@@ -61,7 +65,7 @@ final class Capabilities {
                 .findFirst()
                 .map(
                         option ->
-                                "the mount option '%s' cannot differ between the volumes of a node; a volume may have ro, nosuid, nodev and noexec"
+                                "the mount option '%s' cannot differ between the volumes of a node; a volume may have ro, nosuid, nodev, noexec, noatime and nodiratime"
                                         .formatted(option.split("=", 2)[0]));
     }
 
@@ -83,13 +87,44 @@ final class Capabilities {
         return flags;
     }
 
+    /** Which reads through a bind mount with these flags change access times. */
+    static AtimePolicy atimes(Set<MountFlag> flags) {
+        if (flags.contains(MountFlag.NOATIME)) {
+            return AtimePolicy.NONE;
+        }
+        return flags.contains(MountFlag.NODIRATIME)
+                ? AtimePolicy.NOT_OF_DIRECTORIES
+                : AtimePolicy.ALL;
+    }
+
+    /** The fsGroup of the pod, if it has one. Throws INVALID_ARGUMENT unless it is a group ID. */
+    static OptionalInt group(VolumeCapability capability) {
+        String group = capability.getMount().getVolumeMountGroup();
+        if (group.isEmpty()) {
+            return OptionalInt.empty();
+        }
+        requireArgument(
+                group.matches("[0-9]{1,10}") && Long.parseLong(group) <= Integer.MAX_VALUE,
+                "the mount group must be a number up to 2147483647, and not " + group);
+        return OptionalInt.of(Integer.parseInt(group));
+    }
+
     /**
-     * Returns why the driver refuses these parameters of a storage or snapshot class, if it does.
+     * Returns why the driver refuses the parameters of a class, if it does.
+     *
+     * @param known the parameters that this kind of class may have
      */
-    static Optional<String> obstacle(Map<String, String> parameters) {
+    static Optional<String> obstacle(Map<String, String> parameters, String... known) {
         return parameters.keySet().stream()
-                .filter(key -> !key.startsWith(RESERVED))
+                .filter(key -> !key.startsWith(RESERVED) && !List.of(known).contains(key))
                 .findFirst()
-                .map(key -> "the driver has no parameters, so remove '" + key + "' from the class");
+                .map(
+                        key ->
+                                "the driver has no parameter '%s' for this class; it has %s"
+                                        .formatted(
+                                                key,
+                                                known.length == 0
+                                                        ? "none"
+                                                        : String.join(", ", known)));
     }
 }

@@ -4,6 +4,9 @@ import static org.keelfs.csi.CsiCalls.failure;
 
 import io.grpc.Status;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
@@ -14,6 +17,7 @@ import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.function.Supplier;
+import java.util.function.ToLongFunction;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
@@ -46,6 +50,7 @@ import org.slf4j.LoggerFactory;
  * /claims/ID/data   what pods see of a volume; the quota is on /claims/ID
  * /copies/ID/data   a snapshot of such a volume
  * /building/RANDOM  a directory that is not complete yet
+ * /kept/ID@TIME     a deleted volume that {@link KeptClaims} keeps
  * /deleted/RANDOM   a directory that {@link Trash} is emptying
  * </pre>
  *
@@ -57,9 +62,9 @@ public final class ClaimStore {
     private static final Logger LOG = LoggerFactory.getLogger(ClaimStore.class);
 
     static final Name DATA = Name.of("data");
+    static final Name DESCRIPTION = Name.of("user.keelfs.csi");
 
     private static final Name BUILDING = Name.of("building");
-    private static final Name DESCRIPTION = Name.of("user.keelfs.csi");
 
     /** Begins the names of the snapshots of the whole volume from which directories are copied. */
     private static final String TEMPORARY_SNAPSHOT = "csi-temporary-";
@@ -106,7 +111,7 @@ public final class ClaimStore {
     /**
      * What the driver knows about an object.
      *
-     * @param bytes the quota of a volume; for a snapshot, the quota that its source had
+     * @param bytes the size of a volume; for a snapshot, the size that its source had
      * @param source the object from which it was copied, or null
      * @param createdMs in milliseconds since 1970
      */
@@ -139,7 +144,9 @@ public final class ClaimStore {
     private final Volume volume;
     private final Quotas quotas;
     private final Trash trash;
+    private final KeptClaims kept;
     private final Supplier<ExecutorService> copiers;
+    private final ToLongFunction<String> parseMs;
 
     /** The names in /building of attempts that have failed. Each may also have left a snapshot. */
     private final Set<Name> abandoned = ConcurrentHashMap.newKeySet();
@@ -149,14 +156,21 @@ public final class ClaimStore {
 
     /**
      * @param copiers makes the threads for one copy
+     * @param parseMs reads a time such as 7d, or throws {@link IllegalArgumentException}
      */
-    public ClaimStore(ClientStack client, Quotas quotas, Supplier<ExecutorService> copiers) {
+    public ClaimStore(
+            ClientStack client,
+            Quotas quotas,
+            Supplier<ExecutorService> copiers,
+            ToLongFunction<String> parseMs) {
         int pid = Math.toIntExact(ProcessHandle.current().pid());
         this.client = client;
         this.volume = new Volume(client.fileSystem(), new Call(Caller.ROOT, pid, 0, true));
         this.quotas = quotas;
         this.trash = new Trash(volume);
+        this.kept = new KeptClaims(volume);
         this.copiers = copiers;
+        this.parseMs = parseMs;
     }
 
     /** Finds the unfinished work of earlier processes. Call it before any other method. */
@@ -171,7 +185,11 @@ public final class ClaimStore {
 
     /** Removes deleted objects and unfinished work, until the thread is interrupted. */
     public void cleanUp() {
-        trash.run(() -> abandoned.forEach(this::discard));
+        trash.run(
+                () -> {
+                    kept.expire(trash);
+                    abandoned.forEach(this::discard);
+                });
     }
 
     private void discard(Name attempt) {
@@ -237,7 +255,9 @@ public final class ClaimStore {
      *
      * @param source the object to copy, or null for an empty volume
      */
-    Description create(Claim claim, long bytes, @Nullable Claim source) {
+    Description create(
+            Claim claim, long bytes, @Nullable Claim source, ClaimParameters parameters) {
+        var _ = parameters.keptFor(parseMs);
         int lossesBefore = countLosses();
         InodeId building = top(BUILDING);
         Name name = Name.of(UUID.randomUUID().toString());
@@ -246,12 +266,13 @@ public final class ClaimStore {
         try {
             InodeId made = volume.findOrMakeDirectory(building, name, 0700).inode();
             if (source == null) {
-                // Each pod may write, so that kubelet need not walk the tree to apply an fsGroup.
+                // A pod without an fsGroup may run as any user.
                 var _ = volume.findOrMakeDirectory(made, DATA, 0777);
             } else {
                 copy(source, path.child(DATA));
             }
             describeAs(made, description);
+            parameters.store(volume, made);
             sync(lossesBefore);
             if (claim.kind == Kind.VOLUME) {
                 quotas.set("/" + path, bytes);
@@ -312,12 +333,21 @@ public final class ClaimStore {
         LOG.info("Expanded {} to {}", claim, Units.bytes(bytes));
     }
 
-    /** Deletes an object, if it exists. Its space is freed in the background. */
+    /** Deletes an object, if it exists. Unless it is kept, its space is freed in the background. */
     void delete(Claim claim) {
         int lossesBefore = countLosses();
         if (find(claim) != null) {
-            trash.put(top(claim.kind.directory), claim.path().name());
-            LOG.info("Deleted {}", claim);
+            Duration time =
+                    ClaimParameters.of(volume.xattrs(volume.directory(claim.path())))
+                            .keptFor(parseMs);
+            if (time.isZero()) {
+                trash.put(top(claim.kind.directory), claim.path().name());
+                LOG.info("Deleted {}", claim);
+            } else {
+                Instant until = Instant.now().plus(time).truncatedTo(ChronoUnit.SECONDS);
+                kept.put(claim, until);
+                LOG.info("Deleted {}, which is kept until {}", claim, until);
+            }
         }
         sync(lossesBefore);
     }

@@ -37,6 +37,7 @@ import org.keelfs.csi.proto.CsiProto.ValidateVolumeCapabilitiesRequest;
 import org.keelfs.csi.proto.CsiProto.ValidateVolumeCapabilitiesResponse;
 import org.keelfs.csi.proto.CsiProto.VolumeContentSource;
 import org.keelfs.csi.proto.CsiProto.VolumeSnapshot;
+import org.keelfs.schema.Usage;
 
 /**
  * The Controller service of the CSI specification: creates, expands, copies and deletes volumes.
@@ -46,9 +47,7 @@ public final class ControllerService extends ControllerGrpc.ControllerImplBase {
     /** The size of a volume whose request names none. */
     private static final long DEFAULT_BYTES = 1L << 30;
 
-    /** A quota is a number of blocks of this size, up to 1 PiB. */
-    private static final long BLOCK_BYTES = 4096;
-
+    /** The largest quota. */
     private static final long BYTES_MAX = 1L << 50;
 
     private static final String OUTAGE = "the Keelfs servers do not respond; see `keelfs status`";
@@ -96,7 +95,8 @@ public final class ControllerService extends ControllerGrpc.ControllerImplBase {
         requireArgument(!request.getName().isEmpty(), "the name is missing");
         Capabilities.requireComplete(request.getVolumeCapabilitiesList());
         refuse(Capabilities.obstacle(request.getVolumeCapabilitiesList()));
-        refuse(Capabilities.obstacle(request.getParametersMap()));
+        refuse(Capabilities.obstacle(request.getParametersMap(), ClaimParameters.KEEP_DELETED));
+        var parameters = new ClaimParameters(request.getParametersMap());
         refuse(Capabilities.obstacle(request.getClassAttributesMap()));
         CapacityRange range = checked(request.getCapacityRange());
         Claim source = sourceOf(request);
@@ -104,7 +104,7 @@ public final class ControllerService extends ControllerGrpc.ControllerImplBase {
         Description found = store.find(claim);
         if (found == null) {
             long least = source == null ? 0 : store.get(source).bytes();
-            found = store.create(claim, capacity(range, least), source);
+            found = store.create(claim, capacity(range, least), source, parameters);
         } else if (!contains(range, found.bytes()) || !Objects.equals(found.source(), source)) {
             throw failure(
                     Status.ALREADY_EXISTS,
@@ -156,26 +156,24 @@ public final class ControllerService extends ControllerGrpc.ControllerImplBase {
     }
 
     /**
-     * Chooses a size within the range.
+     * Chooses a size within the range. It is not rounded to the blocks of its quota, because
+     * Kubernetes restores a snapshot only into a claim that requests at least the snapshot's size.
      *
      * @param least the size of the volume or snapshot to copy, or 0
      */
     private static long capacity(CapacityRange range, long least) {
         long required = range.getRequiredBytes();
         long limit = range.getLimitBytes() == 0 ? BYTES_MAX : range.getLimitBytes();
-        long usual = least > 0 ? least : Math.min(DEFAULT_BYTES, limit / BLOCK_BYTES * BLOCK_BYTES);
-        long bytes =
-                required == 0
-                        ? usual
-                        : Math.ceilDiv(Math.min(required, BYTES_MAX + 1), BLOCK_BYTES)
-                                * BLOCK_BYTES;
-        if (bytes == 0 || bytes > Math.min(limit, BYTES_MAX) || bytes < least) {
+        long usual = least > 0 ? least : DEFAULT_BYTES;
+        long bytes = required == 0 ? Math.min(usual, limit) : required;
+        if (bytes > BYTES_MAX) {
+            throw failure(Status.OUT_OF_RANGE, "the size may be at most 1 PiB");
+        }
+        if (Usage.blocksOf(bytes) < Usage.blocksOf(least)) {
             throw failure(
                     Status.OUT_OF_RANGE,
-                    least > Math.min(bytes, limit)
-                            ? "a copy must be at least as large as its source, which has %d bytes"
-                                    .formatted(least)
-                            : "the size must be a multiple of 4 KiB, up to 1 PiB");
+                    "a copy must be at least as large as its source, which has %d bytes"
+                            .formatted(least));
         }
         return bytes;
     }
@@ -241,7 +239,10 @@ public final class ControllerService extends ControllerGrpc.ControllerImplBase {
         }
         var response = ValidateVolumeCapabilitiesResponse.newBuilder();
         Capabilities.obstacle(request.getVolumeCapabilitiesList())
-                .or(() -> Capabilities.obstacle(request.getParametersMap()))
+                .or(
+                        () ->
+                                Capabilities.obstacle(
+                                        request.getParametersMap(), ClaimParameters.KEEP_DELETED))
                 .ifPresentOrElse(
                         response::setMessage,
                         () ->
@@ -268,7 +269,7 @@ public final class ControllerService extends ControllerGrpc.ControllerImplBase {
         refuse(Capabilities.obstacle(request.getParametersMap()));
         Description found = store.find(claim);
         if (found == null) {
-            found = store.create(claim, store.get(source).bytes(), source);
+            found = store.create(claim, store.get(source).bytes(), source, ClaimParameters.NONE);
         } else if (!source.equals(found.source())) {
             throw failure(Status.ALREADY_EXISTS, claim + " exists, and is of " + found.source());
         } else {

@@ -5,14 +5,19 @@ import static org.keelfs.csi.CsiCalls.requireArgument;
 
 import io.grpc.Status;
 import io.grpc.stub.StreamObserver;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.OptionalInt;
 import java.util.Set;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Printable;
 import org.keelfs.client.activity.MountInspector;
+import org.keelfs.client.api.AtimePolicy;
 import org.keelfs.client.api.FileSystemStatistics;
+import org.keelfs.crypto.Sha256;
 import org.keelfs.csi.ClaimStore.Claim;
 import org.keelfs.csi.ClaimStore.Kind;
 import org.keelfs.csi.proto.CsiProto.NoFields;
@@ -30,6 +35,7 @@ import org.keelfs.fuse.kernel.BindSource;
 import org.keelfs.fuse.kernel.MountFlag;
 import org.keelfs.fuse.kernel.MountPoint;
 import org.keelfs.fuse.kernel.MountQuestions;
+import org.keelfs.fuse.kernel.SharedGroup;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -64,7 +70,11 @@ public final class CsiNodeService extends NodeGrpc.NodeImplBase {
     public void nodeGetCapabilities(
             NoFields request, StreamObserver<NodeGetCapabilitiesResponse> caller) {
         var response = NodeGetCapabilitiesResponse.newBuilder();
-        for (RPC.Type type : List.of(RPC.Type.GET_VOLUME_STATS, RPC.Type.VOLUME_CONDITION)) {
+        for (RPC.Type type :
+                List.of(
+                        RPC.Type.GET_VOLUME_STATS,
+                        RPC.Type.VOLUME_CONDITION,
+                        RPC.Type.VOLUME_MOUNT_GROUP)) {
             response.addCapabilitiesBuilder().getRpcBuilder().setType(type);
         }
         CsiCalls.reply(caller, response.build());
@@ -78,7 +88,11 @@ public final class CsiNodeService extends NodeGrpc.NodeImplBase {
     @Override
     public void nodePublishVolume(
             NodePublishVolumeRequest request, StreamObserver<NoFields> caller) {
-        calls.run(request.getTargetPath(), OUTAGE, request, caller, () -> publish(request));
+        boolean hasGroup =
+                !request.getVolumeCapability().getMount().getVolumeMountGroup().isEmpty();
+        String whySlow =
+                hasGroup ? "the fsGroup is being applied to many files, or " + OUTAGE : OUTAGE;
+        calls.run(request.getTargetPath(), whySlow, request, caller, () -> publish(request));
     }
 
     private NoFields publish(NodePublishVolumeRequest request) {
@@ -89,10 +103,12 @@ public final class CsiNodeService extends NodeGrpc.NodeImplBase {
             throw failure(Status.FAILED_PRECONDITION, obstacle);
         }
         Set<MountFlag> flags = Capabilities.flags(capabilities.getFirst(), request.getReadonly());
+        OptionalInt group = Capabilities.group(capabilities.getFirst());
         String path = pathOf(request);
         try (BindSource source = open(path)) {
             if (BindSource.isKeelfs(target) && !BindSource.isDead(target)) {
                 if (source.isBoundAt(target, flags)) {
+                    announce(source, target, flags);
                     return NoFields.getDefaultInstance();
                 }
                 throw failure(
@@ -100,10 +116,48 @@ public final class CsiNodeService extends NodeGrpc.NodeImplBase {
                         target + " already has another volume, or other mount options");
             }
             detachAll(target);
+            // The directory of a static volume may have users outside of Kubernetes.
+            if (!flags.contains(MountFlag.RO) && !request.containsVolumeContext(PATH)) {
+                group.ifPresent(id -> SharedGroup.apply(source, id));
+            }
             source.bindAt(target, flags);
+            announce(source, target, flags);
         }
         LOG.info("Published {} at {}", Printable.of(path), Printable.of(target.toString()));
         return NoFields.getDefaultInstance();
+    }
+
+    /** Tells the mount of a bind mount, because the mount and not the kernel sets access times. */
+    private void announce(BindSource source, Path target, Set<MountFlag> flags) {
+        AtimePolicy atimes = Capabilities.atimes(flags);
+        String fields =
+                keyOf(target)
+                        + "."
+                        + source.inode()
+                        + "."
+                        + atimes
+                        + "."
+                        + flags.contains(MountFlag.RO);
+        try {
+            var _ = MountQuestions.ask(mountPoint, MountInspector.BIND + fields);
+        } catch (FsException e) {
+            if (atimes != AtimePolicy.ALL) {
+                throw failure(
+                        Status.UNAVAILABLE,
+                        "the mount on the node %s cannot apply noatime or nodiratime to a volume (%s): it needs the driver's version and the adapter kernel"
+                                .formatted(nodeId, e.errno()));
+            }
+            LOG.warn(
+                    "The mount has not accepted the bind mount {} ({})",
+                    Printable.of(target.toString()),
+                    e.errno());
+        }
+    }
+
+    /** A number of at most 18 digits, which no pod can guess for another pod. */
+    private static long keyOf(Path target) {
+        byte[] hash = Sha256.begin().digest(target.toString().getBytes(StandardCharsets.UTF_8));
+        return ByteBuffer.wrap(hash).getLong() >>> 5;
     }
 
     private static Path target(String volumeId, String path) {
@@ -187,10 +241,11 @@ public final class CsiNodeService extends NodeGrpc.NodeImplBase {
     /** The node may be shut down as soon as its last pod has ended. */
     private static void save(Path target) {
         try {
-            var _ = MountQuestions.ask(target, MountInspector.SYNC);
+            var _ = MountQuestions.ask(target, MountInspector.UNBIND + keyOf(target));
         } catch (FsException e) {
             LOG.warn(
-                    "Not all changes of this node's mount are saved ({}); see the mount's log",
+                    "Not all changes in {} are saved ({}); see the mount's log",
+                    Printable.of(target.toString()),
                     e.errno());
         }
     }

@@ -7,5 +7,5 @@ import picocli.CommandLine.Command;
         name = "csi",
         footer = "%nExample: keelfs csi secret --volume k8s | kubectl apply -f -",
         description = "Provides volumes to Kubernetes through the Container Storage Interface.",
-        subcommands = {CsiSecret.class, CsiServe.class})
+        subcommands = {CsiList.class, CsiSecret.class, CsiServe.class, CsiUndelete.class})
 public final class CsiCommand {}

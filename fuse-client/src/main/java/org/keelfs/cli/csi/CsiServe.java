@@ -22,6 +22,7 @@ import org.keelfs.cli.session.AdminConnection;
 import org.keelfs.cli.session.VolumeSession;
 import org.keelfs.client.mount.MountConfig;
 import org.keelfs.client.volume.Volume;
+import org.keelfs.config.Quantity;
 import org.keelfs.csi.ClaimStore;
 import org.keelfs.csi.ControllerService;
 import org.keelfs.csi.CsiCalls;
@@ -216,7 +217,8 @@ final class CsiServe implements Callable<Integer> {
                                         Thread.ofPlatform()
                                                 .daemon()
                                                 .name("csi-copy-", 1)
-                                                .factory()));
+                                                .factory()),
+                        Quantity.TIME::parse);
         store.recover();
         threads.execute(store::cleanUp);
         return store;
@@ -230,7 +232,8 @@ final class CsiServe implements Callable<Integer> {
             AdminConnection server, String volume, String directory, long bytes) {
         var request = SetQuotaRequest.newBuilder().setVolume(volume).setDirectory(directory);
         try {
-            request.setSize(bytes).setFiles(Usage.blocksOf(bytes));
+            long blocks = Usage.blocksOf(bytes);
+            request.setSize(blocks * Usage.BLOCK_BYTES).setFiles(blocks);
             var _ = server.callOrThrow(Rpcs.SET_QUOTA, request.build());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

@@ -62,6 +62,19 @@ public final class MountInspector implements Inspector {
     /** Asks whether sync(2) or close(2) stores the changes. The answer is a phrase for people. */
     public static final String SYNC_MODE = SYNC + ".mode";
 
+    /**
+     * Prefix of extended attributes that announce a bind mount when they are read. A key, the inode
+     * of its directory, its {@code AtimePolicy} and whether it is read-only follow, separated by
+     * dots. Only for root and the owner of the mount.
+     */
+    public static final String BIND = "system.keelfs.bind.";
+
+    /**
+     * Prefix of extended attributes that save the files of a bind mount, and forget it. The key of
+     * {@link #BIND} follows. Only for root and the owner of the mount.
+     */
+    public static final String UNBIND = SYNC + ".unbind.";
+
     /** Extended attribute with the fingerprint of the cluster's certificate authority, in ASCII. */
     public static final String CLUSTER = "system.keelfs.cluster";
 
@@ -94,6 +107,9 @@ public final class MountInspector implements Inspector {
      * process ID follows.
      */
     public static final String RESTART_IN = RESTART + ".in.";
+
+    private static final String BIND_FIELDS =
+            "[0-9]{1,18}\\.[1-9][0-9]{0,17}\\.(ALL|NOT_OF_DIRECTORIES|NONE)\\.(true|false)";
 
     /** XATTR_SIZE_MAX of Linux. */
     private static final int ANSWER_BYTES_MAX = 64 << 10;
@@ -196,6 +212,7 @@ public final class MountInspector implements Inspector {
         return text.equals(SYNC)
                 || text.equals(SYNC_MODE)
                 || text.equals(CLUSTER)
+                || text.matches(Pattern.quote(UNBIND) + "[0-9]{1,18}")
                 || (isOfRoot
                         && (text.equals(WAITS)
                                 || text.equals(PROCESSES)
@@ -203,6 +220,7 @@ public final class MountInspector implements Inspector {
                                 || text.equals(RESTART)
                                 || text.equals(RESTART_STATE)
                                 || text.matches(Pattern.quote(RESTART_IN) + "[0-9]{1,9}")
+                                || text.matches(Pattern.quote(BIND) + BIND_FIELDS)
                                 || text.equals(JOBS)
                                 || text.startsWith(RELEASE_JOB)));
     }

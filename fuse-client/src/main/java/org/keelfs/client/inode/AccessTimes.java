@@ -22,6 +22,7 @@ public final class AccessTimes {
     private final InodeAccess access;
     private final Clock clock;
     private final AtimePolicy rule;
+    private final BindMounts binds;
     private final Handles handles;
     private final InodeReader reader;
     private final WriteBacks writeBacks;
@@ -33,12 +34,14 @@ public final class AccessTimes {
             InodeAccess access,
             Clock clock,
             AtimePolicy rule,
+            BindMounts binds,
             Handles handles,
             InodeReader reader,
             WriteBacks writeBacks) {
         this.access = access;
         this.clock = clock;
         this.rule = rule;
+        this.binds = binds;
         this.handles = handles;
         this.reader = reader;
         this.writeBacks = writeBacks;
@@ -73,6 +76,7 @@ public final class AccessTimes {
                 && !InodeFlags.keepsNoAccessTime(seen)
                 && (seen.atimeNs() <= seen.mtimeNs()
                         || seen.atimeNs() <= seen.ctimeNs()
-                        || clock.wallNs() - seen.atimeNs() >= DAY_NS);
+                        || clock.wallNs() - seen.atimeNs() >= DAY_NS)
+                && binds.notesAccess(seen);
     }
 }

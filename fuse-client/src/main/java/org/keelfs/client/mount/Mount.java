@@ -15,6 +15,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.client.activity.Inspector;
 import org.keelfs.client.activity.MountInspector;
 import org.keelfs.client.activity.Processes;
+import org.keelfs.client.api.AtimePolicy;
 import org.keelfs.client.api.FileServer;
 import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.job.Jobs;
@@ -349,6 +350,8 @@ public final class Mount {
             FsException.require(
                     isOwner
                             || !(text.startsWith(MountInspector.TRACE)
+                                    || text.startsWith(MountInspector.BIND)
+                                    || text.startsWith(MountInspector.UNBIND)
                                     || text.startsWith(MountInspector.RESTART)),
                     Errno.EACCES,
                     "not the owner of the mount");
@@ -377,12 +380,29 @@ public final class Mount {
             if (text.startsWith(MountInspector.JOBS)) {
                 return stack.inspector().answerAbout(jobs, question, uid, thread);
             }
-            if (!text.equals(MountInspector.SYNC)) {
+            if (text.startsWith(MountInspector.BIND)) {
+                bind(text.substring(MountInspector.BIND.length()).split("\\.", -1));
+            } else if (text.startsWith(MountInspector.UNBIND)) {
+                stack.vfs()
+                        .binds()
+                        .unbind(Long.parseLong(text.substring(MountInspector.UNBIND.length())));
+            } else if (text.equals(MountInspector.SYNC)) {
+                stack.vfs().finalFlush().flushMappedPages();
+                stack.vfs().finalFlush().syncAndReport(isOwner);
+            } else {
                 return stack.inspector().answer(question, uid, thread);
             }
-            stack.vfs().finalFlush().flushMappedPages();
-            stack.vfs().finalFlush().syncAndReport(isOwner);
             return new byte[0];
+        }
+
+        private void bind(String[] fields) {
+            var bound =
+                    new Fact.Bound(
+                            Long.parseLong(fields[0]),
+                            stack.vfs().in(new InodeId(Long.parseLong(fields[1]))),
+                            AtimePolicy.valueOf(fields[2]),
+                            Boolean.parseBoolean(fields[3]));
+            stack.vfs().binds().bind(bound);
         }
 
         @Override

@@ -6,8 +6,10 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -30,6 +32,7 @@ import org.keelfs.schema.QuotaAccount;
 import org.keelfs.schema.Usage;
 import org.keelfs.schema.XattrRow;
 import org.keelfs.wire.QuotaCodec;
+import org.keelfs.wire.proto.QuotaProto.QuotaKind;
 import org.keelfs.wire.proto.QuotaProto.QuotaValue;
 import org.keelfs.wire.proto.QuotaProto.RoomReply;
 
@@ -342,6 +345,14 @@ public final class MountQuotas {
         Attributes now = reader.attributes(call, inode);
         Usage usage = now.isDirectory() ? below(call, inode) : Usage.of(now);
         return (usage.bytes() + " " + usage.files()).getBytes(StandardCharsets.US_ASCII);
+    }
+
+    /** Asks for the directories with a quota above an inode. Empty if the server cannot tell. */
+    public Set<InodeId> limitedAbove(InodeId inode) {
+        return reservations.ask(inode, List.of()).getQuotasList().stream()
+                .filter(quota -> quota.getKind() == QuotaKind.DIRECTORY_TREE)
+                .map(quota -> new InodeId(quota.getId()))
+                .collect(Collectors.toSet());
     }
 
     /** Returns the statfs(2) result restricted to the tightest quota above an inode. */

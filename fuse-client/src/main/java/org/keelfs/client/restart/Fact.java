@@ -2,6 +2,7 @@ package org.keelfs.client.restart;
 
 import com.google.protobuf.ByteString;
 import org.keelfs.base.Errno;
+import org.keelfs.client.api.AtimePolicy;
 import org.keelfs.client.api.RequestScope;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.lock.LockOwner;
@@ -58,6 +59,14 @@ public sealed interface Fact {
 
     /** An NFS server exports the mount. */
     record Exported() implements Fact {}
+
+    /**
+     * A bind mount of a directory, which the CSI driver has announced.
+     *
+     * @param key tells it from the other bind mounts of this host
+     */
+    record Bound(long key, InodeId directory, AtimePolicy atimes, boolean isReadOnly)
+            implements Fact {}
 
     /**
      * An open file or directory.

@@ -10,6 +10,7 @@ import java.util.Objects;
 import java.util.stream.Stream;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.client.api.AtimePolicy;
 import org.keelfs.client.api.RequestScope.Retry;
 import org.keelfs.client.api.SystemCall;
 import org.keelfs.lease.LeaseMode;
@@ -42,6 +43,10 @@ final class FactCodec {
     private static final List<LeaseMode> MODES =
             List.of(LeaseMode.NONE, LeaseMode.READ, LeaseMode.WRITE, LeaseMode.DIRECT);
 
+    /** The policies for access times, by their numbers here. */
+    private static final List<AtimePolicy> ATIMES =
+            List.of(AtimePolicy.ALL, AtimePolicy.NOT_OF_DIRECTORIES, AtimePolicy.NONE);
+
     private FactCodec() {}
 
     static long[] encode(Fact fact) {
@@ -62,15 +67,7 @@ final class FactCodec {
             case Fact.LockedRange f -> encode(15, f.inode(), f.lock());
             case Fact.StalePages f -> words(16, f.inode().value());
             case Fact.PendingLock f -> encode(17, f.inode(), f.lock());
-            case Fact.RecentLock f ->
-                    words(
-                            19,
-                            f.inode().value(),
-                            f.job(),
-                            f.sinceNs(),
-                            f.untilNs(),
-                            bit(f.exclusive()),
-                            bit(f.exposed()));
+            case Fact.RecentLock f -> encodeRecent(f);
             case Fact.UnsavedWrite f ->
                     words(20, f.inode().value(), f.job(), f.thread(), f.firstNs(), f.lastNs());
             case Fact.Session f -> with(f.opened().toByteArray(), 21);
@@ -109,6 +106,7 @@ final class FactCodec {
             case Fact.InDoubt f -> words(42, f.request());
             case Fact.LastKnown f -> with(f.file().toByteArray(), 43);
             case Fact.SpoolKey f -> with(f.key().toByteArray(), 44);
+            case Fact.Bound f -> encodeBound(f);
             case Fact.Deleting f -> words(45, f.inode().value());
             case Fact.Retrying(Retry(int thread, SystemCall call, long sinceNs)) ->
                     with(call.registers().getBytes(StandardCharsets.US_ASCII), 46, thread, sinceNs);
@@ -223,6 +221,30 @@ final class FactCodec {
         }
     }
 
+    private static long[] encodeRecent(Fact.RecentLock f) {
+        return words(
+                19,
+                f.inode().value(),
+                f.job(),
+                f.sinceNs(),
+                f.untilNs(),
+                bit(f.exclusive()),
+                bit(f.exposed()));
+    }
+
+    private static long[] encodeBound(Fact.Bound f) {
+        return words(
+                47,
+                f.key(),
+                f.directory().value(),
+                ATIMES.indexOf(f.atimes()),
+                bit(f.isReadOnly()));
+    }
+
+    private static Fact decodeBound(long[] w) {
+        return new Fact.Bound(w[1], new InodeId(w[2]), ATIMES.get((int) w[3]), w[4] != 0);
+    }
+
     private static Fact parse(long[] w) throws InvalidProtocolBufferException {
         return switch ((int) w[0]) {
             case 1 -> new Fact.ServingProcess(w[1], (int) w[2], (int) w[3], w[4], w[5]);
@@ -280,6 +302,7 @@ final class FactCodec {
             case 42 -> new Fact.InDoubt(w[1]);
             case 43 -> new Fact.LastKnown(SpooledFile.parseFrom(bytes(w, 1)));
             case 44 -> new Fact.SpoolKey(ByteString.copyFrom(bytes(w, 1)));
+            case 47 -> decodeBound(w);
             case 45 -> new Fact.Deleting(new InodeId(w[1]));
             case 46 ->
                     new Fact.Retrying(

@@ -13,6 +13,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Predicate;
 import java.util.stream.Gatherers;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -311,11 +312,11 @@ final class ClosedFiles {
     }
 
     /**
-     * Ends all constructions whose files can be stored, and waits for that. The caller then sends
-     * the queue.
+     * Ends all constructions whose files can be stored, and waits for those of the chosen
+     * directories. The caller then sends the queue.
      */
-    void endConstructions() {
-        List<InodeId> ending = constructions.stopDue(true);
+    void endConstructions(Predicate<InodeId> isChosen) {
+        List<InodeId> ending = constructions.stopDue(true).stream().filter(isChosen).toList();
         List<Closed> files = unsavedIn(ending);
         store(files.stream().filter(Closed::beginAttempt).toList());
         files.forEach(

@@ -8,6 +8,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executor;
+import java.util.function.Predicate;
 import java.util.stream.Gatherers;
 import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
@@ -33,6 +34,8 @@ public final class FinalFlush {
 
     /** Maximum number of small files whose layouts are requested in one call. */
     private static final int TOGETHER_MAX = 512;
+
+    private static final Predicate<InodeId> ALL = _ -> true;
 
     private final NamespaceWriter writer;
     private final FileData data;
@@ -61,8 +64,12 @@ public final class FinalFlush {
 
     /** Makes the kernel write back what applications have stored into mapped pages. */
     public void flushMappedPages() {
+        flushMappedPages(ALL);
+    }
+
+    private void flushMappedPages(Predicate<InodeId> isChosen) {
         for (FileState state : states.all()) {
-            if (state.mayHaveDirtyPages()) {
+            if (state.mayHaveDirtyPages() && isChosen.test(state.inode)) {
                 kernel.invalidateData(state.inode, 0, 0);
             }
         }
@@ -80,7 +87,7 @@ public final class FinalFlush {
 
     /** Makes everything durable. Tries all files, and then throws the first failure. */
     public void flushAll() {
-        closed.endConstructions();
+        closed.endConstructions(ALL);
         flush(data.dirtyInodes(), states.all().stream().map(state -> state.inode).toList());
     }
 
@@ -133,7 +140,7 @@ public final class FinalFlush {
      */
     public void sync() {
         flushMappedPages();
-        storeChanges();
+        storeChanges(ALL);
     }
 
     /**
@@ -156,8 +163,15 @@ public final class FinalFlush {
 
     /** Handles sync(2), which returns no error, and so leaves losses to be reported later. */
     public void syncWithoutReport() {
-        closed.endConstructions();
-        storeChanges();
+        closed.endConstructions(ALL);
+        storeChanges(ALL);
+    }
+
+    /** Saves the chosen files and all directory entries, and leaves losses to be reported later. */
+    void syncOnly(Predicate<InodeId> isChosen) {
+        flushMappedPages(isChosen);
+        closed.endConstructions(isChosen);
+        storeChanges(isChosen);
     }
 
     /**
@@ -171,8 +185,8 @@ public final class FinalFlush {
         return states.all().stream().filter(state -> state.errors.tellSync(owner)).toList();
     }
 
-    private void storeChanges() {
-        List<InodeId> dirty = data.dirtyInodes();
+    private void storeChanges(Predicate<InodeId> isChosen) {
+        List<InodeId> dirty = data.dirtyInodes().stream().filter(isChosen).toList();
         Set<InodeId> changed = new LinkedHashSet<>(dirty);
         states.all().stream()
                 .filter(
@@ -180,7 +194,9 @@ public final class FinalFlush {
                                 state.hasPendingModification()
                                         || (state.ownedOrNull() instanceof OwnedFile file
                                                 && file.needsConfirmation()))
-                .forEach(state -> changed.add(state.inode));
+                .map(state -> state.inode)
+                .filter(isChosen)
+                .forEach(changed::add);
         flush(dirty, changed);
     }
 

@@ -128,6 +128,7 @@ public final class Inheritance {
                                 handles.file(handle) instanceof FileHandle file ? file.inode : null,
                         jobOf);
         directoryLocks.inherit(facts);
+        facts.of(Fact.Bound.class).forEach(parts.binds()::add);
         parts.writers().inherit(facts, jobOf);
         facts.of(Fact.LastKnown.class).forEach(known -> lostFiles.expect(known.file()));
         deleting = facts.of(Fact.Deleting.class).map(Fact.Deleting::inode).toList();

@@ -29,6 +29,7 @@ import org.keelfs.client.directory.DirectoryDelegation;
 import org.keelfs.client.directory.DirectoryOperations;
 import org.keelfs.client.directory.DirectoryPrefetcher;
 import org.keelfs.client.inode.AccessTimes;
+import org.keelfs.client.inode.BindMounts;
 import org.keelfs.client.inode.FileState;
 import org.keelfs.client.inode.FileStates;
 import org.keelfs.client.inode.HandlePrefetcher;
@@ -60,6 +61,7 @@ import org.keelfs.client.pack.PackedFiles;
 import org.keelfs.client.quota.MountQuotas;
 import org.keelfs.client.quota.PendingUsage;
 import org.keelfs.client.restart.Fact;
+import org.keelfs.client.restart.MountRecord;
 import org.keelfs.client.restart.Receipt;
 import org.keelfs.client.vfs.LostChanges.KernelAccess;
 import org.keelfs.model.Attributes;
@@ -170,9 +172,8 @@ public final class Vfs implements FileSystem {
         this.quotas = new MountQuotas(session, reader, usage, cache::path);
         this.jobs = options.jobs();
         this.writers = new FileWriters(cache, data, states, access, writer, options.record());
-        VfsParts parts = parts(pins, session::execute);
-        this.accessTimes =
-                new AccessTimes(access, clock, options.atimePolicy(), handles, reader, writeBacks);
+        VfsParts parts = parts(pins, options.record(), session::execute);
+        this.accessTimes = newAccessTimes(parts.binds(), clock, options);
         this.locks = new LockOperations(fileLocks, parts, writeBacks, kernel);
         var freeSpace = new FreeSpace(data::isWaitingForSpace, meta::statfsAsync);
         this.attributes = attributeOperations(parts, clock, freeSpace, options, chunkBytes);
@@ -237,13 +238,29 @@ public final class Vfs implements FileSystem {
         return made;
     }
 
-    private VfsParts parts(Pins pins, Executor waiters) {
+    private VfsParts parts(Pins pins, MountRecord record, Executor waiters) {
         var closed =
                 new ClosedFiles(
                         writer, leases.deadlines(), cache, data, states, writeBacks, jobs, waiters);
         return new VfsParts(
-                leases, writer, cache, data, states, reader, access, pins, quotas, writers, closed,
+                leases,
+                writer,
+                cache,
+                data,
+                states,
+                reader,
+                access,
+                pins,
+                quotas,
+                writers,
+                closed,
+                new BindMounts(cache, record),
                 waiters);
+    }
+
+    private AccessTimes newAccessTimes(BindMounts binds, Clock clock, VfsOptions options) {
+        return new AccessTimes(
+                access, clock, options.atimePolicy(), binds, handles, reader, writeBacks);
     }
 
     private Resumption newResumption(VfsParts parts, LockedInodes lockedInodes, Executor blocking) {
@@ -347,6 +364,11 @@ public final class Vfs implements FileSystem {
     /** Returns an object that saves all changes at unmount. */
     public FinalFlush finalFlush() {
         return new FinalFlush(resumption.parts(), writeBacks, files.direct, kernel);
+    }
+
+    /** Returns the operations for the bind mounts of pods. */
+    public BindOperations binds() {
+        return new BindOperations(resumption.parts(), finalFlush());
     }
 
     /** Returns the steps with which this process takes over from the previous one. */

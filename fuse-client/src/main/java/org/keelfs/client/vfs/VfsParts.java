@@ -3,6 +3,7 @@ package org.keelfs.client.vfs;
 import java.util.concurrent.Executor;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.data.FileData;
+import org.keelfs.client.inode.BindMounts;
 import org.keelfs.client.inode.FileStates;
 import org.keelfs.client.inode.InodeAccess;
 import org.keelfs.client.inode.InodeReader;
@@ -28,4 +29,5 @@ record VfsParts(
         MountQuotas quotas,
         FileWriters writers,
         ClosedFiles closed,
+        BindMounts binds,
         Executor waiters) {}

@@ -6,6 +6,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.Set;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -37,6 +38,14 @@ public final class BindSource implements AutoCloseable {
     /** Read-only, nosuid, nodev and noexec, in mount(2), mount_setattr(2) and statfs(2) alike. */
     private static final long FLAG_BITS = 0xf;
 
+    /** The bits of noatime and nodiratime in mount(2) and statfs(2). */
+    private static final long ATIME_BITS = MountFlag.NOATIME.bit() | MountFlag.NODIRATIME.bit();
+
+    // mount_setattr(2) has other bits for them, and must clear the former mode of access times.
+    private static final long ATTR_NOATIME = 0x10;
+    private static final long ATTR_ATIME_MODE = 0x70;
+    private static final long ATTR_NODIRATIME = 0x80;
+
     // The sizes of struct open_how, mount_attr and statfs, and the offsets in the last.
     private static final int OPEN_HOW_BYTES = 24;
     private static final int MOUNT_ATTR_BYTES = 32;
@@ -67,25 +76,44 @@ public final class BindSource implements AutoCloseable {
             // The mount may have ended between the check and the open(2).
             FsException.require(root.isOnKeelfs(), Errno.ENODEV, "Keelfs is not mounted");
             var _ = statfs(root.path());
-            var how = new NativeBuffer(OPEN_HOW_BYTES);
-            how.bytes().putLong(0, flags).putLong(8, 0);
-            how.bytes().putLong(16, RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_XDEV);
-            long address = how.address(0, OPEN_HOW_BYTES);
             // The final dot makes the call fail for anything but a directory.
-            String below = "./" + path + "/.";
-            try {
-                return new BindSource(
-                        Libc.CALLS.syscall(
-                                SYS_OPENAT2, root.descriptor, below, address, OPEN_HOW_BYTES, 0),
-                        path);
-            } finally {
-                Reference.reachabilityFence(how);
-            }
+            return root.below(("./" + path + "/.").getBytes(StandardCharsets.UTF_8));
         }
     }
 
-    private Path path() {
+    /**
+     * Opens a file of any type below this directory.
+     *
+     * @throws FsException ELOOP for a symbolic link, or EXDEV for another mount
+     */
+    BindSource below(byte[] path) {
+        var how = new NativeBuffer(OPEN_HOW_BYTES);
+        how.bytes().putLong(0, O_PATH | Libc.O_CLOEXEC).putLong(8, 0);
+        how.bytes().putLong(16, RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_XDEV);
+        long address = how.address(0, OPEN_HOW_BYTES);
+        byte[] terminated = Arrays.copyOf(path, path.length + 1);
+        try {
+            return new BindSource(
+                    Libc.CALLS.syscall(
+                            SYS_OPENAT2, descriptor, terminated, address, OPEN_HOW_BYTES),
+                    new String(path, StandardCharsets.UTF_8));
+        } finally {
+            Reference.reachabilityFence(how);
+        }
+    }
+
+    /** A path that leads to this file, whatever happens to its names. */
+    Path path() {
         return Path.of("/proc/self/fd/" + descriptor);
+    }
+
+    /** The inode number of this directory. */
+    public long inode() {
+        try {
+            return (Long) Files.getAttribute(path(), "unix:ino");
+        } catch (IOException e) {
+            throw new FsException(Errno.EIO, "cannot examine a directory: " + e.getMessage(), e);
+        }
     }
 
     private boolean isOnKeelfs() {
@@ -113,7 +141,12 @@ public final class BindSource implements AutoCloseable {
                         "a copy of the mount")) {
             // A later remount would not reach the copies that propagate to other namespaces.
             var attributes = new NativeBuffer(MOUNT_ATTR_BYTES);
-            attributes.bytes().putLong(0, bits(flags)).putLong(8, 0);
+            boolean isNoatime = flags.contains(MountFlag.NOATIME);
+            long set =
+                    (bits(flags) & FLAG_BITS)
+                            | (isNoatime ? ATTR_NOATIME : 0)
+                            | (flags.contains(MountFlag.NODIRATIME) ? ATTR_NODIRATIME : 0);
+            attributes.bytes().putLong(0, set).putLong(8, isNoatime ? ATTR_ATIME_MODE : 0);
             attributes.bytes().putLong(16, MS_PRIVATE).putLong(24, 0);
             long address = attributes.address(0, MOUNT_ATTR_BYTES);
             long _ =
@@ -147,7 +180,7 @@ public final class BindSource implements AutoCloseable {
     }
 
     private static long bits(Set<MountFlag> flags) {
-        return flags.stream().mapToLong(MountFlag::bit).sum() & FLAG_BITS;
+        return flags.stream().mapToLong(MountFlag::bit).sum();
     }
 
     /** Whether the target shows what {@link #bindAt} would mount there. */
@@ -155,7 +188,9 @@ public final class BindSource implements AutoCloseable {
         long expected = statfs(path()).getLong(STATFS_FLAGS) | bits(flags);
         try {
             return Files.isSameFile(path(), target)
-                    && ((statfs(target).getLong(STATFS_FLAGS) ^ expected) & FLAG_BITS) == 0;
+                    && ((statfs(target).getLong(STATFS_FLAGS) ^ expected)
+                                    & (FLAG_BITS | ATIME_BITS))
+                            == 0;
         } catch (IOException e) {
             throw new FsException(Errno.EIO, "cannot examine " + target + ": " + e.getMessage(), e);
         }
@@ -227,7 +262,7 @@ public final class BindSource implements AutoCloseable {
         }
     }
 
-    private static long checked(long result, String what) {
+    static long checked(long result, String what) {
         if (result < 0) {
             throw failure(what);
         }

@@ -52,6 +52,9 @@ final class Libc {
         /** For open_tree(2), openat2(2) and mount_setattr(2). */
         long syscall(long number, long fd, String path, long third, long fourth, long fifth);
 
+        /** For openat2(2) with a name that need not be UTF-8, and ends with a NUL. */
+        long syscall(long number, long fd, byte[] path, long how, long howBytes);
+
         /** For pidfd_open(2) and pidfd_getfd(2). */
         long syscall(long number, long first, long second, long third);
 
@@ -60,6 +63,10 @@ final class Libc {
         int mkdir(String path, int mode);
 
         int rmdir(String path);
+
+        int chown(String path, int user, int group);
+
+        int chmod(String path, int mode);
 
         int socketpair(int domain, int type, int protocol, long fds);
 

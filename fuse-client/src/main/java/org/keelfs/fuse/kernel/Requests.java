@@ -106,8 +106,8 @@ final class Requests {
             this.bufferBytes = Serving.bufferBytes(x);
             this.isSync =
                     opcode == Opcode.GETXATTR
-                            && MountInspector.SYNC.equals(
-                                    new String(x.stringAt(Getxattr.SIZE), StandardCharsets.UTF_8));
+                            && new String(x.stringAt(Getxattr.SIZE), StandardCharsets.UTF_8)
+                                    .startsWith(MountInspector.SYNC);
             this.mayWaitForEver = opcode == Opcode.SETLKW;
             // The kernel passes a lock owner when it reads for a system call, but not when it
             // fills a page.

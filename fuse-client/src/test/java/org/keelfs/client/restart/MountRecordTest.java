@@ -72,6 +72,7 @@ final class MountRecordTest {
         {44, 0},
         {45, 21},
         {46, 21, 22, 0},
+        {47, 21, 22, 2, 1},
     };
 
     private final PrivateMemory memory = new PrivateMemory();

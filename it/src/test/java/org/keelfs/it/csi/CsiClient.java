@@ -64,6 +64,14 @@ public final class CsiClient implements AutoCloseable {
                 .setCapacityRange(CapacityRange.newBuilder().setRequiredBytes(bytes));
     }
 
+    /** The request for an empty volume, with the names that csi-provisioner adds. */
+    public static CreateVolumeRequest.Builder creation(
+            String name, long bytes, String namespace, String claim) {
+        return creation(name, bytes)
+                .putParameters("csi.storage.k8s.io/pvc/namespace", namespace)
+                .putParameters("csi.storage.k8s.io/pvc/name", claim);
+    }
+
     /** Creates an empty volume, and returns its ID. */
     public String create(String name, long bytes) {
         return controller().createVolume(creation(name, bytes).build()).getVolume().getVolumeId();

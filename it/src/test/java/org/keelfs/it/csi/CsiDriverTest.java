@@ -5,12 +5,15 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.HashMap;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -34,6 +37,7 @@ import org.keelfs.csi.proto.CsiProto.NoFields;
 import org.keelfs.csi.proto.CsiProto.NodeGetVolumeStatsRequest;
 import org.keelfs.csi.proto.CsiProto.NodeGetVolumeStatsResponse;
 import org.keelfs.csi.proto.CsiProto.NodePublishVolumeRequest;
+import org.keelfs.csi.proto.CsiProto.NodeServiceCapability;
 import org.keelfs.csi.proto.CsiProto.NodeUnpublishVolumeRequest;
 import org.keelfs.csi.proto.CsiProto.ValidateVolumeCapabilitiesRequest;
 import org.keelfs.csi.proto.CsiProto.ValidateVolumeCapabilitiesResponse;
@@ -129,8 +133,7 @@ final class CsiDriverTest {
     }
 
     private void unpublish(String pod) {
-        var request = NodeUnpublishVolumeRequest.newBuilder().setVolumeId("any");
-        var _ = client.node().nodeUnpublishVolume(request.setTargetPath(target(pod)).build());
+        unpublishWithin(120, pod);
     }
 
     private NodeGetVolumeStatsResponse statistics(String pod) {
@@ -223,6 +226,250 @@ final class CsiDriverTest {
         var listing = ListSnapshotsRequest.newBuilder().setSourceVolumeId(id).build();
         assertEquals(
                 snapshot, client.controller().listSnapshots(listing).getEntries(0).getSnapshot());
+    }
+
+    @Test
+    @Tag(Tags.EXTENDED)
+    void aSnapshotOfADecimalSizeIsRestoredAtThatSize() {
+        long bytes = 10_000_000_000L;
+        String id = client.create("decimal", bytes);
+        var taking = CreateSnapshotRequest.newBuilder().setName("tuesday").setSourceVolumeId(id);
+        assertEquals(
+                bytes,
+                client.controller().createSnapshot(taking.build()).getSnapshot().getSizeBytes());
+        var restoring = CsiClient.creation("decimal-restored", bytes);
+        restoring.getVolumeContentSourceBuilder().getSnapshotBuilder().setSnapshotId("tuesday");
+        CreatedVolume restored = client.controller().createVolume(restoring.build()).getVolume();
+        assertEquals(bytes, restored.getCapacityBytes());
+        assertEquals("10000003072", sh("df -B1 --output=size $B/claims/decimal | tail -n 1"));
+
+        // 0.3.0 recorded the size of the quota.
+        String rounded = client.create("rounded", 10_000_003_072L);
+        var _ = client.controller().createVolume(cloning("rounded-clone", rounded, bytes));
+    }
+
+    private static NodePublishVolumeRequest.Builder withGroup(String id, String pod, String group) {
+        var request = publication(id, pod);
+        request.getVolumeCapabilityBuilder().getMountBuilder().setVolumeMountGroup(group);
+        return request;
+    }
+
+    @Test
+    @Tag(Tags.EXTENDED)
+    void podsOfOneGroupShareTheFilesOfAClaim() {
+        assertTrue(
+                client
+                        .node()
+                        .nodeGetCapabilities(NoFields.getDefaultInstance())
+                        .getCapabilitiesList()
+                        .stream()
+                        .anyMatch(
+                                each ->
+                                        each.getRpc().getType()
+                                                == NodeServiceCapability.RPC
+                                                        .Type
+                                                        .VOLUME_MOUNT_GROUP));
+        String id = client.create("grouped", 4 * MIB);
+        sh(
+                """
+           umask 077; touch outside; outside=$PWD/outside; cd $B/claims/grouped/data
+           mkdir -p d/e; echo old >d/e/f; touch $'\\xff %41' fixed setuid; chattr +i fixed; chmod 4700 setuid
+           mkfifo pipe; ln -s $outside link
+           """);
+        publish(withGroup(id, "reader", "3000").setReadonly(true));
+        publish(
+                withGroup("any", "existing", "3000")
+                        .putVolumeContext("path", "/claims/grouped/data"));
+        assertEquals("0 0", sh("stat -c %g pod-reader pod-reader/d | xargs"));
+        assertFails(
+                Status.INVALID_ARGUMENT, "group", () -> publish(withGroup(id, "group", "staff")));
+
+        publish(withGroup(id, "group", "2000"));
+        assertEquals(
+                "2000:2777 2000:2770 2000:660 2000:660 2000:660 2000:770 0:600 0:600",
+                sh(
+                        "cd pod-group; stat -c %g:%a . d/e d/e/f $'\\xff %41' pipe setuid fixed ../outside | xargs"));
+        assertEquals(
+                "old one two",
+                sh(
+                        """
+                   cd pod-group; as() { setpriv --reuid $1 --regid $1 --groups 2000 sh -c "umask 007; $2"; }
+                   as 1000 'echo one >d/new'; as 1001 'echo two >>d/new; cat d/e/f d/new' | xargs
+                   """));
+
+        sh("chmod 600 pod-group/d/new");
+        publish(withGroup(id, "second", "2000"));
+        assertEquals("600", sh("stat -c %a pod-second/d/new"));
+        List.of("reader", "existing", "group", "second").forEach(this::unpublish);
+    }
+
+    private static NodePublishVolumeRequest.Builder withOption(String id, String option) {
+        var request = publication(id, id);
+        request.getVolumeCapabilityBuilder().getMountBuilder().addMountFlags(option);
+        return request;
+    }
+
+    /** Returns which of a file and a directory get a new access time when a pod reads them. */
+    private String accessed(String pod) {
+        return sh(
+                "cd pod-"
+                        + pod
+                        + "; mkdir -p d; echo x >d/f; touch -a -d @1000 d d/f; cat d/f >/dev/null; ls d >/dev/null;"
+                        + " stat -c '%X %n' d d/f | sed -n '/^1000 /!s/.* //p' | xargs");
+    }
+
+    @Test
+    @Tag(Tags.EXTENDED)
+    void eachClaimHasItsOwnAccessTimeOptions() {
+        List<String> options = List.of("rw", "noatime", "nodiratime");
+        for (String option : options) {
+            publish(withOption(client.create(option, MIB), option));
+            publish(withOption(option, option));
+            sh("findmnt -no VFS-OPTIONS pod-%s | grep -w %<s".formatted(option));
+        }
+        assertFails(Status.ALREADY_EXISTS, "options", () -> publish(withOption("rw", "noatime")));
+        assertFails(Status.FAILED_PRECONDITION, "'sync'", () -> publish(withOption("rw", "sync")));
+        assertEquals(List.of("d d/f", "", "d/f"), options.stream().map(this::accessed).toList());
+        sh("$KEELFS mount --restart run/mnt1");
+        assertEquals(List.of("d d/f", "", "d/f"), options.stream().map(this::accessed).toList());
+
+        options.forEach(this::unpublish);
+        publish(publication("noatime", "again"));
+        assertEquals("d d/f", accessed("again"));
+        unpublish("again");
+    }
+
+    private JsonNode listed(String id) throws IOException {
+        return new ObjectMapper()
+                .readTree(sh("$KEELFS csi list --json --config csi/controller/client.yaml"))
+                .valueStream()
+                .filter(claim -> claim.get("id").asText().equals(id))
+                .findFirst()
+                .orElseThrow();
+    }
+
+    @Test
+    @Tag(Tags.EXTENDED)
+    void claimsAreListedWithTheirNamesAndUsage() throws IOException {
+        var _ =
+                client.controller()
+                        .createVolume(
+                                CsiClient.creation("named", 8 * MIB, "shop", "uploads").build());
+        // A claim as 0.3.0 made it, and a directory that is no claim.
+        sh(
+                """
+           cd $B/claims; head -c 1M /dev/zero >named/data/f; mkdir -p earlier/data stray
+           setfattr -n user.keelfs.csi -v '4194304 1700000000000' earlier; sync named/data/f .
+           """);
+        JsonNode named = listed("named");
+        assertEquals("shop", named.get("namespace").asText());
+        assertEquals("uploads", named.get("name").asText());
+        assertEquals("/claims/named/data", named.get("directory").asText());
+        assertEquals(8 * MIB, named.get("sizeBytes").asLong());
+        assertEquals(MIB, named.get("usedBytes").asDouble(), 16 << 10);
+        sh(
+                """
+           $KEELFS csi list --dir run >claims.txt
+           grep -E '^shop +uploads +/claims/named/data +1.0 MiB +8.0 MiB' claims.txt
+           grep -E '^- +- +/claims/earlier/data .* 4.0 MiB' claims.txt
+           """);
+    }
+
+    private String createKept(String name, String time) {
+        var request = CsiClient.creation(name, 4 * MIB).putParameters("keepDeleted", time);
+        return client.controller().createVolume(request.build()).getVolume().getVolumeId();
+    }
+
+    @Test
+    @Tag(Tags.EXTENDED)
+    void aDeletedClaimIsKeptForItsTimeAndCanBeBroughtBack() throws IOException {
+        for (String time : List.of("7", "-1d", "week", "99999999d")) {
+            assertFails(Status.INVALID_ARGUMENT, "keepDeleted", () -> createKept("bad", time));
+        }
+        String id = createKept("week", "7d");
+        client.expand(id, 8 * MIB);
+        sh("echo precious >$B/claims/week/data/f; sync $B/claims/week/data/f");
+        delete(id);
+        delete(id);
+        assertFails(Status.NOT_FOUND, "has no /claims", () -> publish(publication(id, "back")));
+        delete(createKept("brief", "3s"));
+        killDriver();
+        sh("test -d $B/kept/brief@*; mkdir $B/kept/mine@2001-01-01T00:00:00Z; sleep 3");
+        startDriver();
+        Cluster.await(SHELL, "the end of the claim", () -> !sh("ls $B/kept").contains("brief"));
+        Cluster.await(SHELL, "an empty trash", () -> sh("ls $B/deleted").isEmpty());
+        sh("rmdir $B/kept/mine@*");
+
+        JsonNode kept = listed(id);
+        Duration left =
+                Duration.between(Instant.now(), Instant.parse(kept.get("keptUntil").asText()));
+        assertEquals(7 * 24 - 1, left.toHours());
+        assertEquals("precious", sh("cat $B" + kept.get("directory").asText() + "/f"));
+        String undelete = "$KEELFS csi undelete --config csi/controller/client.yaml ";
+        assertTrue(sh("! " + undelete + "brief 2>&1").contains("no deleted claim"));
+        sh(undelete + id);
+        assertTrue(sh("! " + undelete + "week 2>&1").contains("is not deleted"));
+        publish(publication(id, "back"));
+        assertEquals("precious", sh("cat pod-back/f"));
+        assertEquals(8 * MIB, statistics("back").getUsage(0).getTotal());
+        unpublish("back");
+    }
+
+    @Test
+    @Tag(Tags.FAULTS)
+    void aPodWaitsOnlyForTheDataOfItsOwnClaim() {
+        publish(publication(client.create("done", MIB), "done"));
+        publish(publication(client.create("busy", MIB), "busy"));
+        publish(publication("busy", "looking").setReadonly(true));
+        sh(
+                "echo result >pod-done/f; mkdir pod-busy/d; echo one >pod-busy/d/log; sync pod-done/f pod-busy/d/log");
+        List<String> nodes = List.of("node1", "node2");
+        nodes.forEach(cluster::pause);
+        try {
+            // In sync mode, close(2) does not wait for the storage nodes.
+            sh("echo two >>pod-busy/d/log");
+            unpublishWithin(10, "done");
+            unpublishWithin(10, "looking");
+            assertFails(Status.ABORTED, "waiting", () -> unpublishWithin(3, "busy"));
+        } finally {
+            nodes.forEach(cluster::resume);
+        }
+        unpublish("busy");
+        assertEquals("one two", sh("xargs <$B/claims/busy/data/d/log"));
+    }
+
+    @Test
+    @Tag(Tags.FAULTS)
+    void theEndOfAPodLeavesTheReportOfALoss() {
+        publish(publication(client.create("lost", MIB), "lost"));
+        sh("echo one >pod-lost/f; sync pod-lost/f");
+        List<String> nodes = List.of("node1", "node2");
+        nodes.forEach(cluster::pause);
+        try {
+            sh("setsid -w sh -c 'echo two >>pod-lost/f'");
+            cluster.pause("mount1");
+        } finally {
+            nodes.forEach(cluster::resume);
+        }
+        try {
+            sh("echo other >$B/claims/lost/data/f; sync $B/claims/lost/data/f");
+        } finally {
+            cluster.resume("mount1");
+        }
+        Cluster.await(
+                SHELL,
+                "the conflict",
+                () -> cluster.log("mount1").contains("Conflict at /claims/lost/"));
+        unpublish("lost");
+        assertEquals("3", sh("$KEELFS sync run/mnt1 2>/dev/null || echo $?"));
+    }
+
+    private void unpublishWithin(int seconds, String pod) {
+        var request = NodeUnpublishVolumeRequest.newBuilder().setVolumeId("any");
+        var _ =
+                client.node()
+                        .withDeadlineAfter(seconds, TimeUnit.SECONDS)
+                        .nodeUnpublishVolume(request.setTargetPath(target(pod)).build());
     }
 
     private ValidateVolumeCapabilitiesResponse validate(String path) {

@@ -15,6 +15,7 @@ import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.keelfs.csi.proto.CsiProto.DeleteVolumeRequest;
 import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.Shell;
 import org.keelfs.it.cluster.Tags;
@@ -65,22 +66,31 @@ final class KubernetesTest {
             String id = provisionFillAndExpand();
             scene("restart_node_drivers");
             scene("crash_mounts");
+            scene("keeps_access_times first");
             scene("upgrade_chart");
+            scene("keeps_access_times first");
+            deleteAndBringBack();
             scene("nodes_agree");
             scene("read_only_pod_cannot_write");
             scene("pod_waits_for_its_mount " + id);
             scene("uninstall_chart");
         } finally {
+            Files.deleteIfExists(shortDirectory.resolve("csi.sock"));
             run(CLUSTER, "run", "describe_cluster >pods-and-events.log");
             cluster.getOutputStream().close();
             run(CLUSTER, "await-end").orThrow();
         }
     }
 
-    private String provisionFillAndExpand() throws Exception {
+    private CsiClient controller() throws IOException {
         Path socket = shortDirectory.resolve("csi.sock");
+        Files.deleteIfExists(socket);
         Files.createSymbolicLink(socket, Path.of(scene("controller_socket").strip()));
-        try (var controller = new CsiClient(socket)) {
+        return new CsiClient(socket);
+    }
+
+    private String provisionFillAndExpand() throws IOException {
+        try (CsiClient controller = controller()) {
             scene("example_works " + controller.create("pvc-0", LARGE_BYTES) + " " + LARGE_BYTES);
             String id = controller.create("pvc-1", SMALL_BYTES);
             scene("bind_claim " + id + " " + SMALL_BYTES);
@@ -90,10 +100,22 @@ final class KubernetesTest {
             controller.expand(id, LARGE_BYTES);
             scene("has_size " + LARGE_BYTES);
             scene("use_grown_claim");
+            var request =
+                    CsiClient.creation("pvc-2", LARGE_BYTES, "default", "uploads")
+                            .putParameters("keepDeleted", scene("class_keeps_deleted").strip());
+            var _ = controller.controller().createVolume(request.build());
+            scene("group_shares_files pvc-2");
             return id;
-        } finally {
-            Files.delete(socket);
         }
+    }
+
+    private void deleteAndBringBack() throws IOException {
+        scene("delete_claim pvc-2");
+        try (CsiClient controller = controller()) {
+            var request = DeleteVolumeRequest.newBuilder().setVolumeId("pvc-2").build();
+            var _ = controller.controller().deleteVolume(request);
+        }
+        scene("claim_comes_back pvc-2");
     }
 
     /** The cluster runs until its standard input is closed, so it also ends if this JVM dies. */
