@@ -1,5 +1,6 @@
 package org.keelfs.cli.block;
 
+import org.keelfs.fuse.kernel.IoFlusher;
 import java.io.File;
 import java.io.IOException;
 import java.net.URLEncoder;
@@ -121,6 +122,7 @@ final class KernelDisk {
         var command = new ArrayList<>(List.of("setsid", Launcher.SCRIPT, "block", "serve"));
         command.addAll(options);
         command.addAll(List.of(socketOption(), "--", name));
+        boolean _ = IoFlusher.markThisThread();
         Process server =
                 new ProcessBuilder(command)
                         .redirectInput(new File("/dev/null"))

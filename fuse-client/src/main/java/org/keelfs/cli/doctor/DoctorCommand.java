@@ -99,6 +99,9 @@ public final class DoctorCommand implements Callable<Integer> {
         for (Diagnostic each : List.of(HostChecks.fuse(), HostChecks.kernel())) {
             found.add(mounts ? each : each.tolerated("only mounts need this"));
         }
+        if (mounts) {
+            found.addAll(HostChecks.obstacles());
+        }
         if (loggedIn) {
             readLogin(login);
         }

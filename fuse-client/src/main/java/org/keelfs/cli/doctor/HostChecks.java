@@ -1,5 +1,6 @@
 package org.keelfs.cli.doctor;
 
+import java.util.stream.Stream;
 import java.io.IOException;
 import java.nio.file.FileStore;
 import java.nio.file.Files;
@@ -64,8 +65,19 @@ final class HostChecks {
                 ? Diagnostic.warning(
                         "kernel",
                         linux + " cannot cache the names of a mount, so path lookups are slower",
-                        "Upgrade to Linux 6.2 or later")
+                        "Upgrade to Linux 6.1 or later")
                 : Diagnostic.ok("kernel", linux);
+    }
+
+    /** The settings of the host that would harm a mount. */
+    static List<Diagnostic> obstacles() {
+        return Stream.concat(
+                        FuseSupport.inspectionRemedy().stream()
+                                .map(remedy -> Diagnostic.warning("inspection",
+                                        "a mount could not inspect programs in /proc, so it would cache less and miss RWF_APPEND", remedy)),
+                        FuseSupport.requestTimeout().stream()
+                                .map(problem -> Diagnostic.warning("timeout", problem, "Set it to 0, and mount again")))
+                .toList();
     }
 
     /** Starts to ask each mount below a directory when it stores its changes. */

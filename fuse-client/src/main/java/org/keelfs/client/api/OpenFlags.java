@@ -1,10 +1,16 @@
 package org.keelfs.client.api;
 
+import java.lang.management.ManagementFactory;
+
 /**
- * Flags of open(2) as Linux numbers them (asm-generic/fcntl.h), and those of fallocate(2) and
+ * Flags of open(2) as Linux numbers them on this architecture, and those of fallocate(2) and
  * rename(2).
  */
 public final class OpenFlags {
+    /** The other supported architecture is arm64. */
+    static final boolean IS_X86 =
+            ManagementFactory.getOperatingSystemMXBean().getArch().equals("amd64");
+
     public static final int ACCESS_MASK = 3;
     public static final int READ_ONLY = 0;
     public static final int WRITE_ONLY = 1;
@@ -18,7 +24,8 @@ public final class OpenFlags {
     public static final int APPEND = 0x400;
     public static final int NON_BLOCKING = 0x800;
     public static final int DATA_SYNC = 0x1000;
-    public static final int DIRECT = 0x4000;
+    public static final int DIRECT = IS_X86 ? 0x4000 : 0x10000;
+    public static final int NO_FOLLOW = IS_X86 ? 0x20000 : 0x8000;
     public static final int NO_ATIME = 0x40000;
     public static final int SYNC = 0x101000;
 

@@ -1,7 +1,6 @@
 package org.keelfs.client.api;
 
 import java.io.IOException;
-import java.lang.management.ManagementFactory;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.OptionalInt;
@@ -28,7 +27,7 @@ public record SystemCall(String registers) {
     private static final int STACK_POINTER_FIELD = 7;
 
     /** Architectures other than x86 use the system call numbers of asm-generic/unistd.h. */
-    private static final boolean IS_X86 = isX86();
+    private static final boolean IS_X86 = OpenFlags.IS_X86;
 
     /** rename, renameat and renameat2. */
     private static final Set<Integer> RENAMES = IS_X86 ? Set.of(82, 264, 316) : Set.of(38, 276);
@@ -80,8 +79,13 @@ public record SystemCall(String registers) {
     /** Without a path this is futimens(3). */
     private static final int UTIMENSAT = IS_X86 ? 280 : 88;
 
-    private static boolean isX86() {
-        return ManagementFactory.getOperatingSystemMXBean().getArch().equals("amd64");
+    /** Whether this process may read the calls of a thread, which is a permission of ptrace(2). */
+    public static boolean isVisible(int thread) {
+        try {
+            return !Files.readString(Path.of("/proc/" + thread + "/syscall")).isEmpty();
+        } catch (IOException _) {
+            return false;
+        }
     }
 
     /**

@@ -103,6 +103,11 @@ public record RootedKernelCache(KernelCache kernel, UnaryOperator<InodeId> nodei
     }
 
     @Override
+    public boolean mayInspect(int thread) {
+        return kernel.mayInspect(thread);
+    }
+
+    @Override
     public boolean mapsDirectHandles() {
         return kernel.mapsDirectHandles();
     }

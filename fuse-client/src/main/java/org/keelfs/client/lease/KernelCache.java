@@ -122,6 +122,11 @@ public interface KernelCache {
         return false;
     }
 
+    /** Returns whether the mount can see the system calls of a thread in /proc. */
+    default boolean mayInspect(int thread) {
+        return thread != 0;
+    }
+
     /**
      * Returns whether an unlinked file is still in use in the kernel, perhaps without a handle: as
      * the source of a bind mount, or through an O_PATH descriptor. Never waits for a request.

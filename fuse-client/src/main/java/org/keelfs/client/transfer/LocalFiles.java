@@ -8,7 +8,6 @@ import java.lang.foreign.MemoryLayout;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.lang.invoke.MethodHandle;
-import java.lang.management.ManagementFactory;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
@@ -41,10 +40,6 @@ final class LocalFiles {
     static final int WORKING_DIRECTORY = -100;
 
     private static final int O_NONBLOCK = 0x800;
-    private static final int O_NOFOLLOW =
-            "aarch64".equals(ManagementFactory.getOperatingSystemMXBean().getArch())
-                    ? 0x8000
-                    : 0x20000;
     private static final int AT_SYMLINK_NOFOLLOW = 0x100;
     private static final int AT_EMPTY_PATH = 0x1000;
     private static final int STATX_BASIC_STATS = 0x7ff;
@@ -173,7 +168,7 @@ final class LocalFiles {
                                     CFunction.OPENAT,
                                     directory,
                                     text(arena, name),
-                                    O_NOFOLLOW | O_NONBLOCK));
+                                    OpenFlags.NO_FOLLOW | O_NONBLOCK));
         }
     }
 

@@ -232,7 +232,7 @@ final class OpenOperations {
                         ? noCache || (flags & OpenFlags.APPEND) != 0 || fillsEmptyFile(state, flags)
                         : state.pages.hasDirectWriters();
         // The guards against the kernel's races on cached pages need to see the caller in /proc.
-        boolean isInvisible = call.pid() == 0 && kernel.mapsDirectHandles();
+        boolean isInvisible = kernel.mapsDirectHandles() && !kernel.mayInspect(call.pid());
         // The kernel would not ask for the bytes of a file that a loss has left empty.
         boolean direct = contended || past || isInvisible || state.errors.barsReads();
         // A reader of a growing file can get zeros from its last page. The pages stay, because

@@ -51,6 +51,14 @@ final class Callers {
         if (now.isUnprivileged() && !now.isLoggedInUser()) {
             return withCredentials(x, 0, mayBlock);
         }
+        return bare(x, mayBlock);
+    }
+
+    /**
+     * For a close, which checks no permission. Some kernels of 2026 close files in execve(2) under
+     * a lock that a read of /proc/PID/ns/user needs.
+     */
+    static Call bare(Exchange x, boolean mayBlock) {
         return new Call(new Caller(x.uid(), x.gid(), NO_GROUPS), x.pid(), 0, mayBlock);
     }
 

@@ -1,5 +1,6 @@
 package org.keelfs.fuse.kernel;
 
+import org.keelfs.model.Attributes;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -18,7 +19,7 @@ final class DirectoryPacker implements DirectorySink {
      * The subdirectories whose attributes are included in the reply, and which thereby become known
      * to the kernel.
      */
-    final List<InodeId> directories = new ArrayList<>();
+    final List<Attributes> directories = new ArrayList<>();
 
     private final ByteBuffer out;
     private final int start;
@@ -57,7 +58,7 @@ final class DirectoryPacker implements DirectorySink {
             if (entry != null) {
                 Encoder.entry(out, at, entry, mayKeepNames);
                 if (type == FileType.DIRECTORY && !inode.equals(InodeId.ROOT)) {
-                    directories.add(inode);
+                    directories.add(entry.attributes());
                 }
             } else {
                 Encoder.clear(out, at, EntryOut.SIZE);

@@ -60,9 +60,6 @@ final class Dispatch {
 
     private static final int RENAME_FLAGS_KNOWN = 7;
 
-    /** FUSE_ROOT_ID. */
-    private static final long ROOT = 1;
-
     /**
      * Largest copy for COPY_FILE_RANGE, whose reply has a 32-bit count. It is a multiple of the
      * page size below 2^31.
@@ -81,8 +78,7 @@ final class Dispatch {
 
     private final boolean mayKeepAbsences;
 
-    /** The directories that the kernel knows, apart from the root. */
-    private final Set<InodeId> directories = ConcurrentHashMap.newKeySet();
+    final KnownDirectories directories = new KnownDirectories();
 
     Dispatch(FileSystem fs, KernelCache kernel, Inspector inspector, Negotiation negotiation) {
         this.fs = fs;
@@ -130,13 +126,13 @@ final class Dispatch {
                     tmpfile(x, callers.withCredentials(x, x.intAt(CreateIn.UMASK), mayBlock));
             case Opcode.READ -> read(x, callers.plain(x, mayBlock));
             case Opcode.WRITE -> write(x, callers.plain(x, mayBlock));
-            case Opcode.FLUSH -> flush(x, callers.plain(x, mayBlock));
-            case Opcode.RELEASE -> release(x, callers.plain(x, mayBlock));
+            case Opcode.FLUSH -> flush(x, Callers.bare(x, mayBlock));
+            case Opcode.RELEASE -> release(x, Callers.bare(x, mayBlock));
             case Opcode.FSYNC -> fsync(x, callers.plain(x, mayBlock));
             case Opcode.OPENDIR -> opendir(x, callers.withCredentials(x, 0, mayBlock));
             case Opcode.READDIR -> readdir(x, callers.plain(x, mayBlock), false);
             case Opcode.READDIRPLUS -> readdir(x, callers.plain(x, mayBlock), true);
-            case Opcode.RELEASEDIR -> releasedir(x, callers.plain(x, mayBlock));
+            case Opcode.RELEASEDIR -> releasedir(x, Callers.bare(x, mayBlock));
             case Opcode.FSYNCDIR -> fsyncdir(x, callers.plain(x, mayBlock));
             case Opcode.ACCESS -> access(x, callers.plain(x, mayBlock));
             case Opcode.STATFS -> statfs(x, callers.plain(x, mayBlock));
@@ -223,27 +219,8 @@ final class Dispatch {
         };
     }
 
-    /** Whether a request concerns only a directory of the live volume, and none of its entries. */
-    boolean isAboutDirectory(Exchange x) {
-        return switch (x.opcode()) {
-            case Opcode.GETATTR,
-                    Opcode.STATX,
-                    Opcode.SETATTR,
-                    Opcode.ACCESS,
-                    Opcode.GETXATTR,
-                    Opcode.LISTXATTR,
-                    Opcode.OPENDIR,
-                    Opcode.READDIR,
-                    Opcode.READDIRPLUS ->
-                    directories.contains(x.inode()) && !x.inode().isInSnapshot();
-            default -> false;
-        };
-    }
-
     private int entry(Exchange x, Entry entry) {
-        if (entry.attributes().isDirectory() && entry.attributes().inode().value() != ROOT) {
-            directories.add(entry.attributes().inode());
-        }
+        directories.onEntry(entry.attributes());
         return Encoder.entry(x.reply(), Exchange.BODY_AT, entry, mayKeepNames());
     }
 
@@ -299,7 +276,7 @@ final class Dispatch {
     }
 
     private void forget(InodeId inode, long lookups) {
-        directories.remove(inode);
+        directories.forget(inode);
         fs.forget(inode, lookups);
     }
 
@@ -317,11 +294,11 @@ final class Dispatch {
     private int getattr(Exchange x, Call call) {
         boolean forSize = (x.intAt(GetattrIn.FLAGS) & GetattrIn.GETATTR_FH) != 0;
         return Encoder.attributesAnswer(
-                x.reply(), Exchange.BODY_AT, fs.getAttributes(call, x.inode(), forSize));
+                x.reply(), Exchange.BODY_AT, directories.onAttributes(fs.getAttributes(call, x.inode(), forSize)));
     }
 
     private int statx(Exchange x, Call call) {
-        return Encoder.statx(x.reply(), Exchange.BODY_AT, fs.getAttributes(call, x.inode()));
+        return Encoder.statx(x.reply(), Exchange.BODY_AT, directories.onAttributes(fs.getAttributes(call, x.inode())));
     }
 
     private int setattr(Exchange x, Call call) {
@@ -451,7 +428,9 @@ final class Dispatch {
     }
 
     private int read(Exchange x, Call call) {
-        int bytes = Math.min(x.intAt(ReadIn.BYTES), x.replyCapacity());
+        int bytes = x.intAt(ReadIn.BYTES);
+        // The kernel would take a shorter reply for the end of the file.
+        FsException.require(bytes <= x.replyCapacity(), Errno.EIO, "a READ exceeds max_pages");
         ByteBuffer target = x.reply().slice(Exchange.BODY_AT, bytes);
         // The kernel passes a lock owner when it reads for a system call, but not when it fills a
         // page.
@@ -562,7 +541,7 @@ final class Dispatch {
         }
         fs.readDirectory(
                 call, x.inode(), x.longAt(ReadIn.FH), x.longAt(ReadIn.OFFSET), plus, packer);
-        directories.addAll(packer.directories);
+        packer.directories.forEach(directories::onEntry);
         return packer.length();
     }
 
@@ -599,7 +578,7 @@ final class Dispatch {
     }
 
     private byte[] xattr(Exchange x, Call call, Name name) {
-        if (MountInspector.isQuestion(name, x.inode().value() == ROOT)) {
+        if (MountInspector.isQuestion(name, x.inode().value() == KnownDirectories.ROOT)) {
             call.beforeWait(WaitRank.OTHER_MOUNT);
             return inspector.answer(name, call.caller().uid(), call.pid());
         }

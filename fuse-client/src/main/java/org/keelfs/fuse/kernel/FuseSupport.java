@@ -1,5 +1,7 @@
 package org.keelfs.fuse.kernel;
 
+import org.keelfs.client.activity.Processes;
+import java.util.Optional;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -7,7 +9,7 @@ import org.keelfs.model.LinuxCapability;
 
 /** Finds out, without mounting anything, whether this process could mount. Stateless. */
 public final class FuseSupport {
-    private static final String CAPABILITIES = "CapEff:";
+    private static final long CAP_SYS_PTRACE = 1L << 19;
 
     private FuseSupport() {}
 
@@ -23,20 +25,52 @@ public final class FuseSupport {
         Device.open().close();
         if (!Mounting.isRoot()) {
             var _ = Fusermount.command();
-        } else if (lacksSysAdmin()) {
+        } else if (!has(LinuxCapability.SYS_ADMIN.bit())) {
             throw new MountException(
                     "root lacks the capability to mount. In a container: --cap-add SYS_ADMIN");
         }
     }
 
-    private static boolean lacksSysAdmin() throws IOException {
-        return Files.readAllLines(Path.of("/proc/self/status")).stream()
-                .filter(line -> line.startsWith(CAPABILITIES))
-                .map(line -> line.substring(CAPABILITIES.length()).strip())
-                .anyMatch(
-                        hex ->
-                                (Long.parseUnsignedLong(hex, 16) & LinuxCapability.SYS_ADMIN.bit())
-                                        == 0);
+    private static boolean has(long capabilities) {
+        try {
+            String effective = Processes.status((int) ProcessHandle.current().pid()).getOrDefault("CapEff", "0");
+            return (Long.parseUnsignedLong(effective, 16) & capabilities) == capabilities;
+        } catch (IOException _) {
+            return false;
+        }
+    }
+
+    /** Whether this process may inspect the processes of all users in /proc. */
+    static boolean mayInspectAll() {
+        return has(CAP_SYS_PTRACE | LinuxCapability.DAC_READ_SEARCH.bit());
+    }
+
+    /** What a mount by this process would need in order to inspect its applications, if anything. */
+    public static Optional<String> inspectionRemedy() {
+        if (mayInspectAll()) {
+            return Optional.empty();
+        }
+        if (Mounting.isRoot()) {
+            return Optional.of("Grant the capabilities SYS_PTRACE and DAC_READ_SEARCH (--cap-add)");
+        }
+        return setting("kernel.yama.ptrace_scope").map(_ -> "Mount as root, or set kernel.yama.ptrace_scope to 0");
+    }
+
+    /** Describes a setting that makes the kernel abort a mount after a long request, if any. */
+    public static Optional<String> requestTimeout() {
+        return setting("fs.fuse.max_request_timeout")
+                .or(() -> setting("fs.fuse.default_request_timeout"))
+                .map(set -> set + ", so the kernel aborts a mount if one call waits that many seconds");
+    }
+
+    /** "NAME is VALUE" for a sysctl that exists and is not 0. */
+    private static Optional<String> setting(String name) {
+        try {
+            String value = Files.readAllLines(Path.of("/proc/sys", name.replace('.', '/'))).getFirst();
+            return value.equals("0") ? Optional.empty() : Optional.of(name + " is " + value);
+        } catch (IOException _) {
+            return Optional.empty();
+        }
     }
 
     /** The release of the running kernel, as in uname(2). Empty without /proc. */
@@ -50,10 +84,10 @@ public final class FuseSupport {
     }
 
     /**
-     * Returns whether the kernel is older than Linux 6.2, in which case it is not allowed to cache
-     * a mount's directory entries.
+     * Returns whether the kernel is too old to cache a mount's directory entries. That came
+     * with Linux 6.2, and with the stable updates of 6.1.
      */
     public static boolean lacksNameCache() {
-        return Negotiation.isBefore(kernelRelease(), 6, 2);
+        return Negotiation.isBefore(kernelRelease(), 6, 1);
     }
 }

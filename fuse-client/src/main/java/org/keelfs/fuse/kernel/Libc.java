@@ -83,6 +83,10 @@ final class Libc {
 
         int geteuid();
 
+        int getpagesize();
+
+        int prctl(int option, long second, long third, long fourth, long fifth);
+
         int kill(int pid, int signal);
 
         int memfd_create(String name, int flags);

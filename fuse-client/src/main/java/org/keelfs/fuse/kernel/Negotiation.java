@@ -78,13 +78,13 @@ record Negotiation(int minor, long flags, int kernelMinor) {
     }
 
     /**
-     * Returns whether the kernel may cache negative directory entries. Linux 6.19 does not expire
-     * them when told to, and its protocol version is the same as that of the previous release.
+     * Returns whether the kernel may cache negative directory entries. Linux 6.19 to 7.1 do not
+     * expire them when told to, which their protocol version does not show.
      *
      * @param release result of {@link #kernelRelease}
      */
     boolean mayKeepAbsences(String release) {
-        return mayKeepNames() && isBefore(release, 6, 19);
+        return mayKeepNames() && !release.isEmpty() && (isBefore(release, 6, 19) || !isBefore(release, 7, 2));
     }
 
     /** Whether a kernel release is older than this version. False if the release is unknown. */
@@ -104,9 +104,12 @@ record Negotiation(int minor, long flags, int kernelMinor) {
         }
     }
 
-    /** Decodes INIT at {@code at} and writes the body of the reply. */
+    /** Decodes INIT at {@code at} and writes the body of the reply.
+     *
+     * @param pageBytes the kernel's page size, which is up to 64 KiB on arm64
+     */
     static Negotiation answer(
-            ByteBuffer in, int at, ByteBuffer out, int outAt, MountOptions options) {
+            ByteBuffer in, int at, ByteBuffer out, int outAt, MountOptions options, int pageBytes) {
         int major = in.getInt(at + InitIn.MAJOR);
         int kernelMinor = in.getInt(at + InitIn.MINOR);
         if (major != FuseStructs.MAJOR || kernelMinor < MINOR_MIN) {
@@ -131,7 +134,7 @@ record Negotiation(int minor, long flags, int kernelMinor) {
         out.putShort(outAt + InitOut.CONGESTION_THRESHOLD, (short) CONGESTION_THRESHOLD);
         out.putInt(outAt + InitOut.MAX_WRITE, MountOptions.WRITE_BYTES_MAX);
         out.putInt(outAt + InitOut.TIME_GRAN, 1);
-        out.putShort(outAt + InitOut.MAX_PAGES, (short) (MountOptions.WRITE_BYTES_MAX / 4096));
+        out.putShort(outAt + InitOut.MAX_PAGES, (short) (MountOptions.WRITE_BYTES_MAX / pageBytes));
         out.putInt(outAt + InitOut.FLAGS2, (int) (flags >>> 32));
         return new Negotiation(minor, flags, kernelMinor);
     }

@@ -1,5 +1,6 @@
 package org.keelfs.fuse.kernel;
 
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.Collection;
@@ -96,8 +97,9 @@ final class Notifier implements KernelCache {
     private volatile @Nullable Device device;
     private volatile @Nullable Path mountPoint;
     private volatile MountPoint.@Nullable Mounted mounted;
-    private volatile boolean mapsDirectHandles;
-    private volatile boolean canPrune;
+    private volatile Negotiation negotiation = new Negotiation(0, 0, 0);
+    private final boolean mayInspectAll = FuseSupport.mayInspectAll();
+    private final AtomicBoolean wasDenied = new AtomicBoolean();
 
     /**
      * @param threads an unbounded pool of platform threads, shut down by {@link #end}
@@ -111,10 +113,9 @@ final class Notifier implements KernelCache {
     }
 
     /** Sets the connection to the kernel, and the directory that it is mounted on. */
-    void connect(Device to, Negotiation negotiation, Path directory) {
+    void connect(Device to, Negotiation agreed, Path directory) {
         mountPoint = directory;
-        mapsDirectHandles = negotiation.has(InitFlag.DIRECT_IO_ALLOW_MMAP);
-        canPrune = negotiation.kernelMinor() >= Notify.PRUNE_MINOR;
+        negotiation = agreed;
         device = to;
     }
 
@@ -139,7 +140,18 @@ final class Notifier implements KernelCache {
 
     @Override
     public boolean mapsDirectHandles() {
-        return mapsDirectHandles;
+        return negotiation.has(InitFlag.DIRECT_IO_ALLOW_MMAP);
+    }
+
+    @Override
+    public boolean mayInspect(int thread) {
+        if (thread == 0 || mayInspectAll || SystemCall.isVisible(thread)) {
+            return thread != 0;
+        }
+        if (!wasDenied.getAndSet(true)) {
+            LOG.warn("The mount may not inspect all programs in /proc, so their files bypass the page cache. `keelfs doctor` names the remedy");
+        }
+        return false;
     }
 
     @Override
@@ -176,6 +188,7 @@ final class Notifier implements KernelCache {
      */
     @Override
     public synchronized boolean isReferenced(InodeId inode, long bytes) {
+        boolean canPrune = negotiation.kernelMinor() >= Notify.PRUNE_MINOR;
         if (device == null || threads.isShutdown() || (!canPrune && bytes > UNPRUNED_BYTES_MAX)) {
             return false;
         }
@@ -196,6 +209,9 @@ final class Notifier implements KernelCache {
 
     @Override
     public void expireNames(InodeId directory, Collection<Name> names) {
+        if (!negotiation.mayKeepNames()) {
+            return; // This kernel would ignore the flag, drop the entries and detach their mounts.
+        }
         Supplier<Integer> sending = () -> sendNames(directory, names, Notify.EXPIRE_ONLY);
         report(run(() -> CompletableFuture.supplyAsync(sending, nameThreads)), directory);
     }

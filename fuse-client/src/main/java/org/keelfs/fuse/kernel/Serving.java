@@ -1,5 +1,6 @@
 package org.keelfs.fuse.kernel;
 
+import org.keelfs.base.FsException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
@@ -121,7 +122,7 @@ final class Serving {
     private boolean attempt(Exchange x, boolean mayBlock) {
         RequestScope.Retry ended = null;
         try {
-            int bytes = mayBlock ? dispatchWaiting(x) : dispatch.serve(x, false);
+            int bytes = dispatchOrRemoved(x, mayBlock);
             ended = beforeAnswer(x, null);
             if (bytes != Dispatch.NO_REPLY && !x.replyOk(bytes)) {
                 dispatch.undo(x);
@@ -132,11 +133,6 @@ final class Serving {
                 return false;
             }
             Errno errno = failures.errno(x, e);
-            if (errno == Errno.ESTALE
-                    && dispatch.isAboutDirectory(x)
-                    && requests.retries.reachesProgram(x.pid())) {
-                errno = Errno.ENOENT; // As for a removed working directory on a local disk.
-            }
             requests.retries.forget(ended);
             ended = beforeAnswer(x, errno);
             x.replyError(errno);
@@ -144,6 +140,19 @@ final class Serving {
         }
         requests.retries.forget(ended);
         return true;
+    }
+
+    private int dispatchOrRemoved(Exchange x, boolean mayBlock) {
+        try {
+            return mayBlock ? dispatchWaiting(x) : dispatch.serve(x, false);
+        } catch (FsException e) {
+            if (e.errno() == Errno.ESTALE
+                    && dispatch.directories.contains(x.inode())
+                    && requests.retries.reachesProgram(x.pid())) {
+                return dispatch.directories.answerRemoved(x, e);
+            }
+            throw e;
+        }
     }
 
     private int dispatchWaiting(Exchange x) {

@@ -26,7 +26,7 @@ final class NegotiationTest {
         in.putInt(InitIn.MAJOR, 7).putInt(InitIn.MINOR, minor);
         in.putInt(InitIn.MAX_READAHEAD, 131072);
         in.putInt(InitIn.FLAGS, (int) offered).putInt(InitIn.FLAGS2, (int) (offered >>> 32));
-        return Negotiation.answer(in, 0, out, 0, options);
+        return Negotiation.answer(in, 0, out, 0, options, 4096);
     }
 
     @Test
@@ -44,10 +44,19 @@ final class NegotiationTest {
     }
 
     @Test
+    void aReadOfLargePagesFitsTheBuffer() {
+        var _ = answer(45, -1, DEFAULTS);
+        var _ = Negotiation.answer(in, 0, out, 0, DEFAULTS, 64 << 10);
+        assertEquals(16, out.getShort(InitOut.MAX_PAGES));
+    }
+
+    @Test
     void namesAreKeptWhereTheyCanBeExpired() {
         Negotiation all = answer(45, -1, DEFAULTS);
         assertTrue(all.mayKeepNames() && all.mayKeepAbsences("6.18.44-generic"));
-        assertFalse(all.mayKeepAbsences("6.19.0") || all.mayKeepAbsences("7.0.1-rc2"));
+        assertFalse(all.mayKeepAbsences("6.19.0") || all.mayKeepAbsences("7.1.9-rc2"));
+        assertTrue(all.mayKeepAbsences("7.2.0"));
+        assertFalse(all.mayKeepAbsences(""));
         Negotiation old = answer(37, ~InitFlag.HAS_EXPIRE_ONLY, DEFAULTS);
         assertFalse(old.mayKeepNames() || old.mayKeepAbsences("6.1.0-40-amd64"));
     }

@@ -1,5 +1,6 @@
 package org.keelfs.fuse.kernel;
 
+import java.util.AbstractList;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -59,6 +60,23 @@ class NotifierTest {
         boolean _ = notifier.invalidateData(InodeId.ROOT, 0, 0);
         notifier.expireNames(InodeId.ROOT, List.of(Name.of("name")));
         assertEquals(List.of(), log.list);
+    }
+
+    @Test
+    void aKernelThatCannotExpireNamesIsNotAskedTo() {
+        Negotiation old = new Negotiation(31, 0, 31);
+        notifier.connect(device, old, Path.of("/"));
+        notifier.expireNames(InodeId.ROOT, new AbstractList<>() {
+            @Override
+            public Name get(int index) {
+                throw new AssertionError("a name was sent");
+            }
+
+            @Override
+            public int size() {
+                return 1;
+            }
+        });
     }
 
     @Test

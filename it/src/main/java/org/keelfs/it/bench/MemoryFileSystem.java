@@ -1,5 +1,6 @@
 package org.keelfs.it.bench;
 
+import org.keelfs.client.api.OpenFlags;
 import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.List;
@@ -61,7 +62,7 @@ import org.keelfs.schema.XattrRow;
 public final class MemoryFileSystem implements FileSystem {
     private static final int O_TRUNC = 01000;
     private static final int O_APPEND = 02000;
-    private static final int O_DIRECT = 040000;
+    private static final int O_DIRECT = OpenFlags.DIRECT;
     private static final int FALLOC_KEEP_SIZE = 1;
     private static final int FALLOC_PUNCH_HOLE = 2;
     private static final int FALLOC_ZERO_RANGE = 16;

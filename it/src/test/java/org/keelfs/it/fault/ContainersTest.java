@@ -84,6 +84,37 @@ final class ContainersTest {
                 """);
     }
 
+    /** kubelet takes a bind mount whose stat(2) gives ENOENT for gone, and never removes it. */
+    @Test
+    void aDirectoryThatAnotherHostRemovesKeepsItsAttributes() {
+        run(
+                """
+                install -d -m 750 -o 1000 -g 50 $A/d; touch $A/d/f; mount --bind $A/d m
+                exec 5<$A/d; rm -r $B/d
+                await '[ "$(stat -c %h m)" = 0 ]'
+                is "$(stat -c '%a %u:%g %h %F' m)" '750 1000:50 0 directory'; is $(stat -L -c %h /dev/fd/5) 0
+                python3 -c 'import os; assert os.access("m", os.X_OK) and os.fstat(5).st_nlink == 0'
+                for call in 'cat m/f' 'touch m/x' 'mkdir m/y' 'ln -s a m/b' "stat $A/d"; do
+                    exits 1 $call; says 'No such file'
+                done
+                exec 5<&-; umount m; mkdir $A/d; touch $A/d/new; is "$(ls $B/d)" new
+                """);
+    }
+
+    @Test
+    void programsThatTheMountMayNotInspectBypassThePageCache() {
+        run(
+                """
+                without='setpriv --bounding-set -sys_ptrace'
+                $without $KEELFS mount main:/$N $PWD/m --dir $D >>log 2>&1 & await "grep -q ' $PWD/m ' /proc/mounts"
+                head -c 65536 /dev/urandom >$A/f; chmod 644 $A/f
+                setpriv --reuid 1000 --regid 1000 --clear-groups cmp m/f - <$A/f
+                is $(fincore -no PAGES m/f) 0; is $(grep -c 'may not inspect' log) 1
+                $without cmp m/f $A/f; is $($without fincore -no PAGES m/f) 16
+                $without $KEELFS doctor --dir $D >said || true; says 'SYS_PTRACE and DAC_READ_SEARCH'
+                """);
+    }
+
     @Test
     void aUserNamespaceGivesALimitedHostNothing() {
         run(
