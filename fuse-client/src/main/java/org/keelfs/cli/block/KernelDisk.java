@@ -1,6 +1,5 @@
 package org.keelfs.cli.block;
 
-import org.keelfs.fuse.kernel.IoFlusher;
 import java.io.File;
 import java.io.IOException;
 import java.net.URLEncoder;
@@ -17,6 +16,7 @@ import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.host.Owner;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.fuse.kernel.IoFlusher;
 
 /**
  * Attaches a Keelfs block device to this host as /dev/nbdN. It runs {@code keelfs block serve} in

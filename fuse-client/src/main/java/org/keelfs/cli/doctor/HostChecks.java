@@ -1,6 +1,5 @@
 package org.keelfs.cli.doctor;
 
-import java.util.stream.Stream;
 import java.io.IOException;
 import java.nio.file.FileStore;
 import java.nio.file.Files;
@@ -10,6 +9,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.stream.Stream;
 import org.keelfs.base.Printable;
 import org.keelfs.cli.host.MountTable;
 import org.keelfs.client.activity.MountInspector;
@@ -73,10 +73,19 @@ final class HostChecks {
     static List<Diagnostic> obstacles() {
         return Stream.concat(
                         FuseSupport.inspectionRemedy().stream()
-                                .map(remedy -> Diagnostic.warning("inspection",
-                                        "a mount could not inspect programs in /proc, so it would cache less and miss RWF_APPEND", remedy)),
+                                .map(
+                                        remedy ->
+                                                Diagnostic.warning(
+                                                        "inspection",
+                                                        "a mount could not inspect programs in /proc, so it would cache less and miss RWF_APPEND",
+                                                        remedy)),
                         FuseSupport.requestTimeout().stream()
-                                .map(problem -> Diagnostic.warning("timeout", problem, "Set it to 0, and mount again")))
+                                .map(
+                                        problem ->
+                                                Diagnostic.warning(
+                                                        "timeout",
+                                                        problem,
+                                                        "Set it to 0, and mount again")))
                 .toList();
     }
 

@@ -1,6 +1,5 @@
 package org.keelfs.fuse.kernel;
 
-import org.keelfs.model.Attributes;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -9,6 +8,7 @@ import org.keelfs.client.api.DirectorySink;
 import org.keelfs.client.api.Entry;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.Dirent;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.EntryOut;
+import org.keelfs.model.Attributes;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;

@@ -2,8 +2,6 @@ package org.keelfs.fuse.kernel;
 
 import java.nio.ByteBuffer;
 import java.util.List;
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -294,11 +292,16 @@ final class Dispatch {
     private int getattr(Exchange x, Call call) {
         boolean forSize = (x.intAt(GetattrIn.FLAGS) & GetattrIn.GETATTR_FH) != 0;
         return Encoder.attributesAnswer(
-                x.reply(), Exchange.BODY_AT, directories.onAttributes(fs.getAttributes(call, x.inode(), forSize)));
+                x.reply(),
+                Exchange.BODY_AT,
+                directories.onAttributes(fs.getAttributes(call, x.inode(), forSize)));
     }
 
     private int statx(Exchange x, Call call) {
-        return Encoder.statx(x.reply(), Exchange.BODY_AT, directories.onAttributes(fs.getAttributes(call, x.inode())));
+        return Encoder.statx(
+                x.reply(),
+                Exchange.BODY_AT,
+                directories.onAttributes(fs.getAttributes(call, x.inode())));
     }
 
     private int setattr(Exchange x, Call call) {

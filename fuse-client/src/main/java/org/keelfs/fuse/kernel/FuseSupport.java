@@ -1,10 +1,10 @@
 package org.keelfs.fuse.kernel;
 
-import org.keelfs.client.activity.Processes;
-import java.util.Optional;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Optional;
+import org.keelfs.client.activity.Processes;
 import org.keelfs.model.LinuxCapability;
 
 /** Finds out, without mounting anything, whether this process could mount. Stateless. */
@@ -33,7 +33,9 @@ public final class FuseSupport {
 
     private static boolean has(long capabilities) {
         try {
-            String effective = Processes.status((int) ProcessHandle.current().pid()).getOrDefault("CapEff", "0");
+            String effective =
+                    Processes.status((int) ProcessHandle.current().pid())
+                            .getOrDefault("CapEff", "0");
             return (Long.parseUnsignedLong(effective, 16) & capabilities) == capabilities;
         } catch (IOException _) {
             return false;
@@ -45,7 +47,9 @@ public final class FuseSupport {
         return has(CAP_SYS_PTRACE | LinuxCapability.DAC_READ_SEARCH.bit());
     }
 
-    /** What a mount by this process would need in order to inspect its applications, if anything. */
+    /**
+     * What a mount by this process would need in order to inspect its applications, if anything.
+     */
     public static Optional<String> inspectionRemedy() {
         if (mayInspectAll()) {
             return Optional.empty();
@@ -53,20 +57,25 @@ public final class FuseSupport {
         if (Mounting.isRoot()) {
             return Optional.of("Grant the capabilities SYS_PTRACE and DAC_READ_SEARCH (--cap-add)");
         }
-        return setting("kernel.yama.ptrace_scope").map(_ -> "Mount as root, or set kernel.yama.ptrace_scope to 0");
+        return setting("kernel.yama.ptrace_scope")
+                .map(_ -> "Mount as root, or set kernel.yama.ptrace_scope to 0");
     }
 
     /** Describes a setting that makes the kernel abort a mount after a long request, if any. */
     public static Optional<String> requestTimeout() {
         return setting("fs.fuse.max_request_timeout")
                 .or(() -> setting("fs.fuse.default_request_timeout"))
-                .map(set -> set + ", so the kernel aborts a mount if one call waits that many seconds");
+                .map(
+                        set ->
+                                set
+                                        + ", so the kernel aborts a mount if one call waits that many seconds");
     }
 
     /** "NAME is VALUE" for a sysctl that exists and is not 0. */
     private static Optional<String> setting(String name) {
         try {
-            String value = Files.readAllLines(Path.of("/proc/sys", name.replace('.', '/'))).getFirst();
+            String value =
+                    Files.readAllLines(Path.of("/proc/sys", name.replace('.', '/'))).getFirst();
             return value.equals("0") ? Optional.empty() : Optional.of(name + " is " + value);
         } catch (IOException _) {
             return Optional.empty();
@@ -84,8 +93,8 @@ public final class FuseSupport {
     }
 
     /**
-     * Returns whether the kernel is too old to cache a mount's directory entries. That came
-     * with Linux 6.2, and with the stable updates of 6.1.
+     * Returns whether the kernel is too old to cache a mount's directory entries. That came with
+     * Linux 6.2, and with the stable updates of 6.1.
      */
     public static boolean lacksNameCache() {
         return Negotiation.isBefore(kernelRelease(), 6, 1);

@@ -300,7 +300,9 @@ public final class KernelMount extends MountLife {
                             : "the kernel's first request is " + x + ", not INIT");
         }
         ByteBuffer body = x.bytesAt(0, x.bodyLength()).order(x.reply().order());
-        Negotiation result = Negotiation.answer(body, 0, x.reply(), Exchange.BODY_AT, options, Libc.CALLS.getpagesize());
+        Negotiation result =
+                Negotiation.answer(
+                        body, 0, x.reply(), Exchange.BODY_AT, options, Libc.CALLS.getpagesize());
         if (!x.replyOk(org.keelfs.fuse.kernel.protocol.FuseStructs.InitOut.SIZE)) {
             throw new MountException("the kernel refused the reply to INIT");
         }

@@ -84,7 +84,9 @@ record Negotiation(int minor, long flags, int kernelMinor) {
      * @param release result of {@link #kernelRelease}
      */
     boolean mayKeepAbsences(String release) {
-        return mayKeepNames() && !release.isEmpty() && (isBefore(release, 6, 19) || !isBefore(release, 7, 2));
+        return mayKeepNames()
+                && !release.isEmpty()
+                && (isBefore(release, 6, 19) || !isBefore(release, 7, 2));
     }
 
     /** Whether a kernel release is older than this version. False if the release is unknown. */
@@ -104,7 +106,8 @@ record Negotiation(int minor, long flags, int kernelMinor) {
         }
     }
 
-    /** Decodes INIT at {@code at} and writes the body of the reply.
+    /**
+     * Decodes INIT at {@code at} and writes the body of the reply.
      *
      * @param pageBytes the kernel's page size, which is up to 64 KiB on arm64
      */

@@ -1,6 +1,5 @@
 package org.keelfs.fuse.kernel;
 
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.Collection;
@@ -12,6 +11,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
@@ -149,7 +149,8 @@ final class Notifier implements KernelCache {
             return thread != 0;
         }
         if (!wasDenied.getAndSet(true)) {
-            LOG.warn("The mount may not inspect all programs in /proc, so their files bypass the page cache. `keelfs doctor` names the remedy");
+            LOG.warn(
+                    "The mount may not inspect all programs in /proc, so their files bypass the page cache. `keelfs doctor` names the remedy");
         }
         return false;
     }

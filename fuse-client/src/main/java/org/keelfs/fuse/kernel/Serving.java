@@ -1,11 +1,11 @@
 package org.keelfs.fuse.kernel;
 
-import org.keelfs.base.FsException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.CallTrace;
 import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
 import org.keelfs.base.Invariant;
 import org.keelfs.client.activity.Activity;
 import org.keelfs.client.api.Call;

@@ -14,7 +14,8 @@ final class IoFlusherTest {
     void aStartedProcessInheritsTheMark() throws Exception {
         try (var thread = Executors.newSingleThreadExecutor()) {
             boolean isMarked = thread.submit(IoFlusher::markThisThread).get();
-            Process child = thread.submit(new ProcessBuilder("cat", "/proc/self/stat")::start).get();
+            Process child =
+                    thread.submit(new ProcessBuilder("cat", "/proc/self/stat")::start).get();
             String stat = new String(child.getInputStream().readAllBytes(), US_ASCII);
             long flags = Long.parseLong(stat.split(" ", -1)[FLAGS_FIELD]);
             assertEquals(isMarked, (flags & PF_MEMALLOC_NOIO) != 0);

@@ -1,6 +1,5 @@
 package org.keelfs.fuse.kernel;
 
-import java.util.AbstractList;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -8,6 +7,7 @@ import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
 import java.nio.file.Path;
+import java.util.AbstractList;
 import java.util.List;
 import java.util.concurrent.Executors;
 import org.junit.jupiter.api.AfterEach;
@@ -66,17 +66,19 @@ class NotifierTest {
     void aKernelThatCannotExpireNamesIsNotAskedTo() {
         Negotiation old = new Negotiation(31, 0, 31);
         notifier.connect(device, old, Path.of("/"));
-        notifier.expireNames(InodeId.ROOT, new AbstractList<>() {
-            @Override
-            public Name get(int index) {
-                throw new AssertionError("a name was sent");
-            }
+        notifier.expireNames(
+                InodeId.ROOT,
+                new AbstractList<>() {
+                    @Override
+                    public Name get(int index) {
+                        throw new AssertionError("a name was sent");
+                    }
 
-            @Override
-            public int size() {
-                return 1;
-            }
-        });
+                    @Override
+                    public int size() {
+                        return 1;
+                    }
+                });
     }
 
     @Test

@@ -1,6 +1,5 @@
 package org.keelfs.it.bench;
 
-import org.keelfs.client.api.OpenFlags;
 import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.List;
@@ -23,6 +22,7 @@ import org.keelfs.client.api.Entry;
 import org.keelfs.client.api.FileLock;
 import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.api.FileSystemStatistics;
+import org.keelfs.client.api.OpenFlags;
 import org.keelfs.client.api.Opened;
 import org.keelfs.metadata.namespace.RootDirectory;
 import org.keelfs.metadata.tables.StoredTables;

@@ -18,19 +18,21 @@ final class OldKernelTest {
     private static final String SCRIPT =
             """
             . ${KEELFS%/*/*}/it/src/test/resources/nfs/hosts.sh
-            CLIENT_MEMORY=2G boot_client
             # The guest reaches the servers at their loopback addresses.
-            for port in $(sed -n 's/^port: *//p' $D/conf/{metadata,node}*.yaml); do
-                socat UNIX-LISTEN:$port,fork TCP:127.0.0.1:$port,nodelay &
-                nsenter --net -t $network socat TCP-LISTEN:$port,fork,nodelay UNIX-CONNECT:$port &
-                client "setsid socat TCP-LISTEN:$port,fork,nodelay TCP:10.99.0.9:$port,nodelay &>/dev/null &"
-            done
-            client "modprobe -d /run fuse; mkdir -p /dev/shm; mount -t tmpfs tmpfs /dev/shm
+            ports=$(sed -n 's/^port: *//p' $D/conf/{metadata,node}*.yaml | xargs)
+            CLIENT_MEMORY=2G boot_client "for port in $ports; do
+                    socat TCP-LISTEN:\\$port,fork,nodelay TCP:10.99.0.9:\\$port,nodelay &
+                done
+                modprobe -d /run fuse; mkdir -p /dev/shm; mount -t tmpfs tmpfs /dev/shm
                 cp -a $D/pki $D/secret $D/conf /run; sed -i 's#$D#/run#' /run/conf/*
                 export KEELFS_CLASSPATH='${KEELFS_CLASSPATH:-}' JAVA_HOME=$JAVA_HOME
-                setsid $KEELFS mount main:/$N /mnt --config /run/conf/mount1.yaml &>/run/log &
-                for _ in \\$(seq 400); do ! grep -q keelfs /proc/mounts && kill -0 \\$! && sleep 1 || break; done
-                grep -q keelfs /proc/mounts || { cat /run/log; false; }"
+                setsid -w $KEELFS mount main:/$N /mnt --config /run/conf/mount1.yaml &>/run/log
+                touch /run/ended; wait"
+            for port in $ports; do
+                socat UNIX-LISTEN:$port,fork TCP:127.0.0.1:$port,nodelay &
+                nsenter --net -t $network socat TCP-LISTEN:$port,fork,nodelay UNIX-CONNECT:$port &
+            done
+            client 'until grep -q keelfs /proc/mounts; do [ ! -e /run/ended ] || { cat /run/log; exit 1; }; sleep 1; done'
 
             head -c 5000000 /dev/urandom >$A/large; mkdir -p $A/d/{below,work}
             client 'cp /mnt/large /mnt/copy; dd if=/mnt/large of=/mnt/direct bs=2M iflag=direct oflag=direct status=none'
