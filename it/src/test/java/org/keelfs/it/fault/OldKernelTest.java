@@ -23,7 +23,7 @@ final class OldKernelTest {
             CLIENT_MEMORY=2G boot_client "for port in $ports; do
                     socat TCP-LISTEN:\\$port,fork,nodelay TCP:10.99.0.9:\\$port,nodelay &
                 done
-                modprobe -d /run fuse; mkdir -p /dev/shm; mount -t tmpfs tmpfs /dev/shm
+                modprobe -d /run fuse; umount /mnt; mkdir -p /dev/shm; mount -t tmpfs tmpfs /dev/shm
                 cp -a $D/pki $D/secret $D/conf /run; sed -i 's#$D#/run#' /run/conf/*
                 export KEELFS_CLASSPATH='${KEELFS_CLASSPATH:-}' JAVA_HOME=$JAVA_HOME
                 setsid -w $KEELFS mount main:/$N /mnt --config /run/conf/mount1.yaml &>/run/log
