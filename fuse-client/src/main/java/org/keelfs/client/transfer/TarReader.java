@@ -296,17 +296,20 @@ final class TarReader implements TreeSource {
     }
 
     /**
-     * Reads the rest of the end-of-archive marker, which is two blocks of zeros. Only zeros may
-     * follow, so that a second archive is not silently dropped.
+     * Reads the second block of the end-of-archive marker and all that follows. Some programs leave
+     * garbage there, but an export has only zeros. A header is refused, so that a second archive is
+     * not silently dropped.
      */
     private void readEnd() throws IOException {
-        var rest = new byte[BUFFER_BYTES];
-        readFully(rest, BLOCK);
-        do {
-            if (!isZero(rest)) {
+        byte[] block = read(BLOCK);
+        if (!isZero(block)) {
+            throw new IllegalArgumentException("data follows the end mark");
+        }
+        while (readUpTo(block, BLOCK) > 0) {
+            if (!isZero(block) && (isExport || hasChecksum(block))) {
                 throw new IllegalArgumentException("data follows the end mark");
             }
-        } while (readUpTo(rest, rest.length) > 0);
+        }
     }
 
     private byte[] read(long count) throws IOException {

@@ -118,6 +118,13 @@ final class ExportChecksumTest {
     }
 
     @Test
+    void onlyZerosMayFollowTheEnd() {
+        byte[] longer = Arrays.copyOf(stream, stream.length + 1);
+        longer[stream.length] = 1;
+        assertRefused(longer, "");
+    }
+
+    @Test
     void noBlocksCanBeDropped() {
         int[] offsets = offsets(BLOCK);
         for (int from : offsets) {

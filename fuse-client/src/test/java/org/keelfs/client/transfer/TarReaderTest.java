@@ -119,6 +119,27 @@ class TarReaderTest {
         assertArrayEquals(contents, read(Arrays.copyOf(archive, archive.length + 3_000)));
     }
 
+    /** AIX tar and Ant do not clear the rest of their last record. */
+    @Test
+    void garbageMayFollowTheEndMark() throws IOException {
+        assertArrayEquals(contents, read(joined(tar("-b 1"), garbage(3_000))));
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, BLOCK, 200 * BLOCK})
+    void aSecondArchiveIsRefused(int garbageBytes) throws IOException {
+        byte[] both = joined(joined(tar(""), garbage(garbageBytes)), tar(""));
+        assertThrows(IOException.class, () -> read(both));
+    }
+
+    private static byte[] garbage(int bytes) {
+        return "x".repeat(bytes).getBytes(StandardCharsets.US_ASCII);
+    }
+
+    private static byte[] joined(byte[] first, byte[] second) {
+        return ByteBuffer.allocate(first.length + second.length).put(first).put(second).array();
+    }
+
     @Test
     void anErrorNamesEntryAndOffset() throws IOException {
         byte[] cut = Arrays.copyOf(tar("-H gnu"), 5_000);
