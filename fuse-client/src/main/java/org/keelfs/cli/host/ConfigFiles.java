@@ -31,6 +31,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.AtomicFile;
+import org.keelfs.base.Printable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.session.ClientSettings;
@@ -445,9 +446,10 @@ public record ConfigFiles(InstallPaths paths) {
 
     /** Returns the value as a quoted YAML string. */
     public static String quoted(Object value) {
-        // YAML accepts the escapes of JSON.
+        // YAML accepts the escapes of JSON, but has more line ends and forbidden characters.
         return '"'
-                + new String(JsonStringEncoder.getInstance().quoteAsString(value.toString()))
+                + Printable.of(
+                        new String(JsonStringEncoder.getInstance().quoteAsString(value.toString())))
                 + '"';
     }
 

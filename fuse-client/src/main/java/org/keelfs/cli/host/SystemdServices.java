@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import org.keelfs.base.Printable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 
@@ -61,26 +62,36 @@ public final class SystemdServices implements Services {
                 : "keelfs-node@" + server.name().replace("node", "") + ".service";
     }
 
-    /**
-     * Adds a drop-in that grants a unit write access to its own disk only, and starts the unit only
-     * once the disk is mounted.
-     */
     private static void allow(String unit, Path store, String owner)
             throws IOException, InterruptedException {
+        Path directory = Files.createDirectories(UNITS.resolve(unit + ".d"));
+        Files.writeString(directory.resolve("disk.conf"), dropIn(store, owner));
+        command("systemctl", "daemon-reload");
+    }
+
+    /**
+     * Returns a drop-in that grants a unit write access to its own disk only, and starts the unit
+     * only once the disk is mounted.
+     */
+    static String dropIn(Path store, String owner) {
+        String path = store.toAbsolutePath().toString();
+        if (path.chars().anyMatch(Printable::isControl)) {
+            throw new CliException(
+                    ExitCode.USAGE,
+                    "the path of a disk must have no control characters: " + Printable.of(path));
+        }
+        String escaped = path.replace("\\", "\\\\").replace("\"", "\\\"").replace("%", "%%");
         // Create the directory if it is missing, as on a new disk, so that the server can start
         // and report what it needs.
         String text =
                 """
                 [Unit]
-                RequiresMountsFor=%1$s
+                RequiresMountsFor="%1$s"
                 [Service]
-                ExecStartPre=+/bin/sh -c 'test -d "$$0" || install -d -m 700 -o %2$s "$$0"' %1$s
-                ReadWritePaths=-%1$s
+                ExecStartPre=+/bin/sh -c 'test -d "$$0" || install -d -m 700 -o %2$s "$$0"' "%3$s"
+                ReadWritePaths="-%1$s"
                 """;
-        Path directory = Files.createDirectories(UNITS.resolve(unit + ".d"));
-        Files.writeString(
-                directory.resolve("disk.conf"), text.formatted(store, owner.replace(":", " -g ")));
-        command("systemctl", "daemon-reload");
+        return text.formatted(escaped, owner.replace(":", " -g "), escaped.replace("$", "$$"));
     }
 
     @Override

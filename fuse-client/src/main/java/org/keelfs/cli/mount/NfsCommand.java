@@ -10,6 +10,7 @@ import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.Printable;
 import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
@@ -78,10 +79,12 @@ public final class NfsCommand {
             if (!Files.isDirectory(real)) {
                 throw new CliException(ExitCode.USAGE, "not a directory: " + directory);
             }
-            if (real.toString().matches("(?s).*[\"\\\\\\p{Cntrl}].*")) {
+            if (real.toString()
+                    .chars()
+                    .anyMatch(c -> c == '"' || c == '\\' || Printable.isControl(c))) {
                 throw new CliException(
                         ExitCode.USAGE,
-                        "no quotes, backslashes, tabs or line ends in the name, please");
+                        "the path of an export must have no double quotes, backslashes or control characters");
             }
             if (!Files.isExecutable(NfsServer.PROGRAM)) {
                 throw new CliException(

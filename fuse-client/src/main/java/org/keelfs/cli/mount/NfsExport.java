@@ -43,7 +43,7 @@ record NfsExport(
      * first tab.
      */
     private static final Pattern LINE =
-            Pattern.compile("([0-9]{1,5}) (\\S+) r([ow]) (/.*?)(?:\t(/.*)\t(true|false))?");
+            Pattern.compile("(?s)([0-9]{1,5}) (\\S+) r([ow]) (/.*?)(?:\t(/.*)\t(true|false))?");
 
     /**
      * Template of an export block. A file handle contains half of the mount's UUID (fsid_type);

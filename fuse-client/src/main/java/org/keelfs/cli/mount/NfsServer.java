@@ -88,7 +88,7 @@ record NfsServer(List<NfsExport> exports, @Nullable Path recoveryDir) {
             umount $dir 2>/dev/null
             mkdir -p $dir && mount -t tmpfs -o nodev,mode=700 keelfs-nfs $dir
             while IFS= read -r line; do
-                device=$(stat -c %%Hd:%%Ld "${line#* }") || exit
+                device=$(mountpoint -d "${line#* }") || { echo "nothing is mounted at ${line#* }" >&2; exit 1; }
                 [ ! -e $dir/$device ] || continue
                 if mountpoint -q $dir && mknod $dir/$device b ${device%%:*} ${device#*:}; then
                     printf '<device UUID="%%s" TYPE="keelfs">%%s</device>\\n' ${line%%%% *} $dir/$device >>$BLKID_FILE

@@ -46,7 +46,7 @@ final class ConfigFilesTest {
 
     @Test
     void aQuotedPathIsReadAsItWasWritten() throws IOException {
-        Path odd = Path.of("/d/a \"b\" \\c #d\n/keelfs");
+        Path odd = Path.of("/d/a \"b\" \\c #d\n\u0085 \u2028 \u007f/keelfs");
         assertEquals(odd, storeOf("data-dir: " + ConfigFiles.quoted(odd)));
     }
 

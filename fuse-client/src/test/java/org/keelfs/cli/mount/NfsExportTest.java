@@ -38,6 +38,13 @@ class NfsExportTest {
                 .group(1);
     }
 
+    /** Earlier releases accepted such a name. */
+    @Test
+    void aListWithAUnicodeLineSeparatorIsRead() {
+        Path name = Path.of("/a\u2028b");
+        assertEquals(name, exported(List.of(), name).getFirst().directory());
+    }
+
     @Test
     void anExportKeepsItsIdWhenAnotherIsRemovedOrItIsChanged() {
         assertNotEquals(idOf(FIRST, both), idOf(SECOND, both));
