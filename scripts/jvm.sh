@@ -19,7 +19,7 @@ serves_mount() {
     local argument
     [ "${1:-}" = mount ] || return
     for argument in "$@"; do
-        [[ "$argument" != @(--restart|--help|-h) ]] || return
+        [[ "$argument" != @(--restart|--remount|--fake|--help|-h) ]] || return
     done
 }
 

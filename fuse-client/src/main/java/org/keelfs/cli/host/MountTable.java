@@ -243,7 +243,7 @@ public final class MountTable {
         if (main < 0
                 || arguments.size() <= main + 1
                 || !arguments.get(main + 1).equals("mount")
-                || arguments.contains("--restart")) {
+                || arguments.stream().anyMatch(each -> each.matches("--(restart|remount|fake)"))) {
             return false;
         }
         Path directory = target(proc.resolve("cwd"));

@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Printable;
@@ -23,7 +24,9 @@ import org.keelfs.client.mount.MountConfig;
 import org.keelfs.client.mount.Successor;
 import org.keelfs.client.mount.Supervisor;
 import org.keelfs.config.ConfigFile;
+import org.keelfs.fuse.kernel.MountFlag;
 import org.keelfs.fuse.kernel.MountPoint;
+import org.keelfs.fuse.kernel.Mounting;
 import org.keelfs.process.BootWaits;
 import org.keelfs.process.DaemonProcess;
 import org.keelfs.wire.proto.RestartProto.MountHead;
@@ -113,6 +116,18 @@ public final class MountCommand implements Callable<Integer> {
     @Option(names = "--json", description = "With --restart: print the result as JSON.")
     boolean json;
 
+    /** As {@code mount -s}. */
+    @Option(names = "--sloppy", hidden = true, description = "Skip unknown options.")
+    boolean isSloppy;
+
+    /** As {@code mount -f}. */
+    @Option(names = "--fake", hidden = true, description = "Only check the settings.")
+    boolean isFake;
+
+    /** As {@code mount -o remount}, with all the options that mount(8) passes to its helper. */
+    @Option(names = "--remount", hidden = true, description = "Change the flags of the mount.")
+    boolean isRemount;
+
     @Override
     public Integer call() throws IOException {
         boolean hasTwoWords = !directory.toString().isEmpty();
@@ -135,6 +150,18 @@ public final class MountCommand implements Callable<Integer> {
                     json
                             ? "--json needs --restart"
                             : "name the volume and the directory: keelfs mount VOLUME DIR");
+        }
+        if (isRemount) {
+            Path point = withoutLinks(directory);
+            Set<MountFlag> flags = Remount.flags(point, options, isSloppy);
+            if (!isFake) {
+                Mounting.remount(point, flags);
+            }
+            return ExitCode.OK;
+        }
+        if (isFake) {
+            var _ = settings(withoutLinks(directory)).conclude();
+            return ExitCode.OK;
         }
         Supervisor supervisor = Supervisor.ofThisProcess().orElse(null);
         return supervisor == null || supervisor.purpose() == Supervisor.Purpose.FIRST
@@ -237,7 +264,16 @@ public final class MountCommand implements Callable<Integer> {
         var _ = MountCommand.class.getClassLoader().getResource("no/such/name");
     }
 
+    /** The settings of {@code -o}. */
+    Map<String, String> given() {
+        return MountWords.settings(options, isSloppy);
+    }
+
     private ClientSettings settings(Path mountPoint) throws IOException {
+        return settings(mountPoint, given());
+    }
+
+    ClientSettings settings(Path mountPoint, Map<String, String> given) throws IOException {
         String[] parts = source.split(":", 2);
         String volume = parts[0];
         InstallPaths paths = InstallPaths.of(dir);
@@ -252,7 +288,7 @@ public final class MountCommand implements Callable<Integer> {
             settings = new ClientSettings(paths.client());
             settings.set("state-dir", paths.data().resolve("mounts").resolve(name).toString());
         } else if (config == null
-                && options.stream().noneMatch(each -> each.matches("metadata[-_]port.*"))
+                && !given.containsKey("metadata-port")
                 && System.getenv(ConfigFile.environmentName("metadata-port")) == null) {
             throw new CliException(
                     ExitCode.USAGE,
@@ -272,7 +308,7 @@ public final class MountCommand implements Callable<Integer> {
         if (parts.length > 1) {
             settings.set("subdir", "/" + parts[1]);
         }
-        options.forEach(settings::setOption);
+        given.forEach(settings::set);
         return settings;
     }
 

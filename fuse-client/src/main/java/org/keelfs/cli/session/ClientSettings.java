@@ -7,7 +7,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.host.ConfigFiles;
 import org.keelfs.cli.host.InstallPaths;
@@ -72,43 +71,6 @@ public final class ClientSettings {
     /** Sets a value by its name in the file. */
     public void set(String key, String value) {
         options.put(key, value);
-    }
-
-    /** Options of mount(8) that need no action here. */
-    private static final Set<String> IGNORED =
-            Set.of("defaults", "relatime", "auto", "noauto", "nofail", "_netdev");
-
-    /** Options of mount(8) that negate another option. */
-    private static final Map<String, String> OPPOSITES =
-            Map.of(
-                    "rw", "ro",
-                    "suid", "nosuid",
-                    "dev", "nodev",
-                    "exec", "noexec",
-                    "atime", "noatime",
-                    "diratime", "nodiratime");
-
-    /**
-     * Applies one {@code -o} option: {@code key=value}, {@code key} alone for true, or a standard
-     * option of mount(8).
-     */
-    public void setOption(String option) {
-        String opposite = OPPOSITES.get(option);
-        if (opposite != null) {
-            set(opposite, "false");
-            return;
-        }
-        if (IGNORED.contains(option)) {
-            return;
-        }
-        int equals = option.indexOf('=');
-        String key = (equals < 0 ? option : option.substring(0, equals)).replace('_', '-');
-        if (!ConfigFile.hasSetting(MountConfig.class, key)) {
-            throw new CliException(
-                    ExitCode.USAGE,
-                    "unknown mount option '" + key + "' (see keelfs config describe mount)");
-        }
-        set(key, equals < 0 ? "true" : option.substring(equals + 1));
     }
 
     public MountConfig conclude() {

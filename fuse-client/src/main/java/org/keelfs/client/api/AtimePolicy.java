@@ -2,13 +2,13 @@ package org.keelfs.client.api;
 
 import org.keelfs.model.Attributes;
 
-/** Which reads change access times: the mount options noatime and nodiratime. */
-public enum AtimePolicy {
-    ALL,
-    NOT_OF_DIRECTORIES,
-    NONE;
-
+/**
+ * Which reads change access times: the mount options noatime, nodiratime and strictatime.
+ *
+ * @param isStrict whether a recent access time changes too
+ */
+public record AtimePolicy(boolean ofFiles, boolean ofDirectories, boolean isStrict) {
     public boolean notes(Attributes attributes) {
-        return this == ALL || (this == NOT_OF_DIRECTORIES && !attributes.isDirectory());
+        return attributes.isDirectory() ? ofDirectories : ofFiles;
     }
 }

@@ -74,7 +74,8 @@ public final class AccessTimes {
                 && !seen.inode().isInSnapshot()
                 && rule.notes(seen)
                 && !InodeFlags.keepsNoAccessTime(seen)
-                && (seen.atimeNs() <= seen.mtimeNs()
+                && (rule.isStrict()
+                        || seen.atimeNs() <= seen.mtimeNs()
                         || seen.atimeNs() <= seen.ctimeNs()
                         || clock.wallNs() - seen.atimeNs() >= DAY_NS)
                 && binds.notesAccess(seen);

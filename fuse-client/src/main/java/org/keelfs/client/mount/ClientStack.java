@@ -240,7 +240,7 @@ public final class ClientStack implements AutoCloseable {
                 leases,
                 cache,
                 Clock.SYSTEM,
-                !config.syncNamespace(),
+                !config.syncNamespace() && !config.sync(),
                 timeoutMs,
                 adapter.record(),
                 () -> !adapter.hearsSync().getAsBoolean() && config.storesAtClose(false));

@@ -315,7 +315,9 @@ public final class Mount {
     }
 
     private FileSystem forKernel(FileSystem shown, boolean isExported) {
-        FileSystem files = new NoPrivilegesInSnapshots(shown);
+        FileSystem files =
+                new NoPrivilegesInSnapshots(
+                        config.sync() ? new SynchronousFileSystem(shown) : shown);
         if (files.privileges().isLoggedInUser()) {
             return new IdMappedFileSystem(
                     files, Host.ownId("unix:uid"), Host.ownId("unix:gid"), adapter.cache());

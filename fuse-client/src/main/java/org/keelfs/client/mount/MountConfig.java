@@ -103,6 +103,18 @@ public record MountConfig(
                 boolean nodiratime,
         @Setting(
                         doc =
+                                "Update the access time after each open, instead of by the relatime rule; overrides noatime",
+                        value = "false")
+                boolean strictatime,
+        @Setting(doc = "Symbolic links are not followed; needs Linux 5.10", value = "false")
+                boolean nosymfollow,
+        @Setting(
+                        doc =
+                                "Each change of a file or directory is durable before its call returns",
+                        value = "false")
+                boolean sync,
+        @Setting(
+                        doc =
                                 "File locks apply across all mounts; false: they are local to this kernel",
                         value = "true")
                 boolean locks,
@@ -171,6 +183,7 @@ public record MountConfig(
     private static final long INODE_BYTES = 1_000;
 
     public MountConfig {
+        noatime &= !strictatime;
         long heap = heapMib == 0 ? HeapLimit.bytes() : (long) heapMib << 20;
         writeBufferBytes =
                 writeBufferBytes == 0 ? Math.min(64, (heap >> 20) / 6) << 20 : writeBufferBytes;
@@ -259,6 +272,9 @@ public record MountConfig(
         add(flags, noexec, MountFlag.NOEXEC);
         add(flags, noatime, MountFlag.NOATIME);
         add(flags, nodiratime, MountFlag.NODIRATIME);
+        add(flags, strictatime, MountFlag.STRICTATIME);
+        add(flags, nosymfollow, MountFlag.NOSYMFOLLOW);
+        add(flags, sync, MountFlag.SYNC);
         return flags;
     }
 
@@ -270,10 +286,8 @@ public record MountConfig(
 
     /** Decides which access times are updated. A read-only mount updates none. */
     public AtimePolicy atimePolicy() {
-        if (noatime || ro) {
-            return AtimePolicy.NONE;
-        }
-        return nodiratime ? AtimePolicy.NOT_OF_DIRECTORIES : AtimePolicy.ALL;
+        boolean ofFiles = !noatime && !ro;
+        return new AtimePolicy(ofFiles, ofFiles && !nodiratime, strictatime);
     }
 
     TransportKind transportKind() {

@@ -8,8 +8,11 @@ public enum MountFlag {
     NOSUID(2),
     NODEV(4),
     NOEXEC(8),
+    SYNC(16),
+    NOSYMFOLLOW(1 << 8),
     NOATIME(1 << 10),
-    NODIRATIME(1 << 11);
+    NODIRATIME(1 << 11),
+    STRICTATIME(1 << 24);
 
     private final long bit;
 

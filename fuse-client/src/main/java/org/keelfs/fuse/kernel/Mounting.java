@@ -6,6 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
@@ -17,7 +18,7 @@ import org.slf4j.LoggerFactory;
  * Mounts and unmounts FUSE file systems, with mount(2) and umount2(2) as root and with
  * fusermount3(1) as an ordinary user. Stateless.
  */
-final class Mounting {
+public final class Mounting {
     private static final Logger LOG = LoggerFactory.getLogger(Mounting.class);
 
     private static final String TYPE = "fuse.keelfs";
@@ -33,6 +34,8 @@ final class Mounting {
     private static final int OPEN_TREE_CLONE = 1;
     private static final int MOVE_MOUNT_F_EMPTY_PATH = 4;
     private static final int MOVE_MOUNT_BENEATH = 0x200;
+
+    private static final long MS_REMOUNT = 32;
 
     private Mounting() {}
 
@@ -130,7 +133,7 @@ final class Mounting {
     private static Device mountAsRoot(Path dir, MountOptions options, String type) {
         Device device = Device.open();
         // Without flags setuid programs and device nodes work, as on any mount by root.
-        long flags = options.flags().stream().mapToLong(MountFlag::bit).reduce(0, (a, b) -> a | b);
+        long flags = bits(options.flags());
         String data =
                 "fd=%d,rootmode=40000,user_id=0,group_id=0".formatted(device.fd())
                         + (type.equals(BLOCK_TYPE) ? ",blksize=4096" : "")
@@ -148,6 +151,17 @@ final class Mounting {
                                     denied ? " (in a container: --cap-add SYS_ADMIN)" : ""));
         }
         return device;
+    }
+
+    /** Replaces the flags of the mount on a directory. */
+    public static void remount(Path dir, Set<MountFlag> flags) {
+        if (Libc.CALLS.mount("", dir.toString(), "", MS_REMOUNT | bits(flags), "") != 0) {
+            throw new MountException("cannot remount " + dir + ": " + Libc.error());
+        }
+    }
+
+    private static long bits(Set<MountFlag> flags) {
+        return flags.stream().mapToLong(MountFlag::bit).sum();
     }
 
     /** Throws unless this user may read and write /dev/fuse. */

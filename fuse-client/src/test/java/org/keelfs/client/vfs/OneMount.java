@@ -70,7 +70,7 @@ final class OneMount implements AutoCloseable {
                         data,
                         Clock.SYSTEM,
                         new VfsOptions(
-                                AtimePolicy.ALL,
+                                new AtimePolicy(true, true, false),
                                 () -> false,
                                 Jobs.none(),
                                 MountRecord.NONE,
