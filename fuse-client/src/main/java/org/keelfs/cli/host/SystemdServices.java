@@ -73,7 +73,7 @@ public final class SystemdServices implements Services {
      * Returns a drop-in that grants a unit write access to its own disk only, and starts the unit
      * only once the disk is mounted.
      */
-    static String dropIn(Path store, String owner) {
+    public static String dropIn(Path store, String owner) {
         String path = store.toAbsolutePath().toString();
         if (path.chars().anyMatch(Printable::isControl)) {
             throw new CliException(

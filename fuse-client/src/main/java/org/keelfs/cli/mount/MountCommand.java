@@ -33,6 +33,7 @@ import org.keelfs.wire.proto.RestartProto.MountHead;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -116,17 +117,19 @@ public final class MountCommand implements Callable<Integer> {
     @Option(names = "--json", description = "With --restart: print the result as JSON.")
     boolean json;
 
-    /** As {@code mount -s}. */
-    @Option(names = "--sloppy", hidden = true, description = "Skip unknown options.")
-    boolean isSloppy;
+    @Mixin final HelperFlags helper = new HelperFlags();
 
-    /** As {@code mount -f}. */
-    @Option(names = "--fake", hidden = true, description = "Only check the settings.")
-    boolean isFake;
+    /** The flags of mount(8) that its helper mount.keelfs passes on. */
+    static final class HelperFlags {
+        @Option(names = "--sloppy", hidden = true, description = "Skip unknown options.")
+        boolean isSloppy;
 
-    /** As {@code mount -o remount}, with all the options that mount(8) passes to its helper. */
-    @Option(names = "--remount", hidden = true, description = "Change the flags of the mount.")
-    boolean isRemount;
+        @Option(names = "--fake", hidden = true, description = "Only check the settings.")
+        boolean isFake;
+
+        @Option(names = "--remount", hidden = true, description = "Change the flags of the mount.")
+        boolean isRemount;
+    }
 
     @Override
     public Integer call() throws IOException {
@@ -151,15 +154,15 @@ public final class MountCommand implements Callable<Integer> {
                             ? "--json needs --restart"
                             : "name the volume and the directory: keelfs mount VOLUME DIR");
         }
-        if (isRemount) {
+        if (helper.isRemount) {
             Path point = withoutLinks(directory);
-            Set<MountFlag> flags = Remount.flags(point, options, isSloppy);
-            if (!isFake) {
+            Set<MountFlag> flags = Remount.flags(point, options, helper.isSloppy);
+            if (!helper.isFake) {
                 Mounting.remount(point, flags);
             }
             return ExitCode.OK;
         }
-        if (isFake) {
+        if (helper.isFake) {
             var _ = settings(withoutLinks(directory)).conclude();
             return ExitCode.OK;
         }
@@ -266,7 +269,7 @@ public final class MountCommand implements Callable<Integer> {
 
     /** The settings of {@code -o}. */
     Map<String, String> given() {
-        return MountWords.settings(options, isSloppy);
+        return MountWords.settings(options, helper.isSloppy);
     }
 
     private ClientSettings settings(Path mountPoint) throws IOException {

@@ -1,20 +1,21 @@
-package org.keelfs.cli.host;
+package org.keelfs.it.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.keelfs.cli.host.SystemdServices;
 import org.keelfs.cli.output.CliException;
 
 /** systemd reads the path of a disk as it was given. */
-class SystemdServicesTest {
+@Tag(Tags.WORKLOADS)
+final class DiskUnitTest {
     @Test
     void aPathStaysText(@TempDir Path directory) throws Exception {
-        assumeTrue(Files.isExecutable(Path.of("/usr/bin/systemd-analyze")));
         String store = "/bob's disk/100%n/a\\tb/\"c\"/keelfs";
         Path unit = directory.resolve("disk.service");
         Files.writeString(
