@@ -286,8 +286,13 @@ public record MountConfig(
 
     /** Decides which access times are updated. A read-only mount updates none. */
     public AtimePolicy atimePolicy() {
-        boolean ofFiles = !noatime && !ro;
-        return new AtimePolicy(ofFiles, ofFiles && !nodiratime, strictatime);
+        if (noatime || ro) {
+            return AtimePolicy.NONE;
+        }
+        if (strictatime) {
+            return nodiratime ? AtimePolicy.STRICT_NOT_OF_DIRECTORIES : AtimePolicy.STRICT;
+        }
+        return nodiratime ? AtimePolicy.NOT_OF_DIRECTORIES : AtimePolicy.ALL;
     }
 
     TransportKind transportKind() {

@@ -70,7 +70,7 @@ final class OneMount implements AutoCloseable {
                         data,
                         Clock.SYSTEM,
                         new VfsOptions(
-                                new AtimePolicy(true, true, false),
+                                AtimePolicy.ALL,
                                 () -> false,
                                 Jobs.none(),
                                 MountRecord.NONE,
