@@ -125,7 +125,7 @@ class RpcTransportTest {
 
     @Test
     void aConnectionWithWornKeysIsReplacedAndNoCallFails() throws Exception {
-        var config = RpcConfig.DEFAULT.withKind(kind).withPingMs(150).withKeyBytesMax(20_000);
+        var config = RpcConfig.DEFAULT.withKind(kind).withPingMs(500).withKeyBytesMax(20_000);
         var held = new CompletableFuture<RpcRequest>();
         Set<RpcPeer> connections = ConcurrentHashMap.newKeySet();
         RpcHandler handler =
