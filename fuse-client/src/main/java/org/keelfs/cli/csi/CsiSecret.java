@@ -164,7 +164,12 @@ final class CsiSecret implements Callable<Integer> {
                         ? passwordFile
                         : SecretFile.passwordOf(PasswordFile.defaultFile(admin.paths()), volume);
         try {
-            var _ = SecretFile.read(file).unlock(password -> Keyring.open(info.getKeyring().toByteArray(), password));
+            var _ =
+                    SecretFile.read(file)
+                            .unlock(
+                                    password ->
+                                            Keyring.open(
+                                                    info.getKeyring().toByteArray(), password));
         } catch (FsException _) {
             throw new CliException(
                     ExitCode.REFUSED,

@@ -292,7 +292,9 @@ public final class MountCommand implements Callable<Integer> {
             settings.set("state-dir", paths.data().resolve("mounts").resolve(name).toString());
         } else if (config == null
                 && !given.containsKey("metadata-port")
-                && System.getenv(ConfigFile.environmentName("metadata-port")) == null) {
+                && System.getenv()
+                        .getOrDefault(ConfigFile.environmentName("metadata-port"), "")
+                        .isEmpty()) {
             throw new CliException(
                     ExitCode.USAGE,
                     "you are not logged in, and there is no "
