@@ -105,6 +105,9 @@ public final class SecretText {
                 rejected = e;
             }
         }
+        if (secret().length == 0 || raw.indexOf('\0') >= 0) {
+            throw new ConfigException(origin + ": line 1 must contain the password, in UTF-8");
+        }
         throw rejected;
     }
 

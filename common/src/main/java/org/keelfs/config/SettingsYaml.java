@@ -13,6 +13,9 @@ import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import org.keelfs.base.Printable;
+import org.yaml.snakeyaml.error.Mark;
+import org.yaml.snakeyaml.error.MarkedYAMLException;
+import org.yaml.snakeyaml.scanner.ScannerException;
 
 /**
  * Parses a YAML file of flat settings. Each value is the text that was written, because YAML's own
@@ -41,8 +44,16 @@ final class SettingsYaml {
         } catch (NoSuchFileException e) {
             throw new ConfigException(file + ": no such configuration file");
         } catch (JacksonException e) {
-            String problem = e.getOriginalMessage().lines().findFirst().orElse("");
-            throw refused(file, e.getLocation().getLineNr(), "not YAML: " + problem);
+            if (!(e.getCause() instanceof MarkedYAMLException marked)) {
+                throw new ConfigException(
+                        Printable.of(file + ": not YAML: " + e.getOriginalMessage()));
+            }
+            // The scanner notices a bad token only in a later line, but knows where it began.
+            Mark mark =
+                    marked instanceof ScannerException && marked.getContextMark() != null
+                            ? marked.getContextMark()
+                            : marked.getProblemMark();
+            throw refused(file, mark.getLine() + 1, "not YAML: " + marked.getProblem());
         } catch (IOException e) {
             throw new ConfigException(file + ": cannot be read: " + e.getMessage());
         }

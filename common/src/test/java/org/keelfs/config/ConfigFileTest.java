@@ -255,6 +255,9 @@ class ConfigFileTest {
         port: 7;;prot: 7 | line 3: unknown setting 'prot'
         port: 7;store: [a] | line 2: setting 'store' must be a single value
         port: 7;store: a: b | line 2: not YAML
+        port: 7;;verbose:true;store: a | line 3: not YAML: could not find expected ':'
+        port: 7;;\t# comment | line 3: not YAML: found character '\\t(TAB)'
+        port: 7;; verbose: true | line 3: not YAML
         port: 7;verbose: maybe | line 2: setting 'verbose': 'maybe' is neither true nor false
         port: 0x10 | line 1: setting 'port': '0x10' is not a whole decimal number
         port: 7;store: caf\u00e9 | line 2: not UTF-8

@@ -165,6 +165,10 @@ public final class PutCommand implements Callable<Integer> {
             return Channels.newChannel(System.in);
         }
         Path path = Path.of(file);
+        if (!Files.exists(path) && file.indexOf('\uFFFD') >= 0) {
+            throw new CliException(
+                    ExitCode.USAGE, "the local name is not UTF-8: use `keelfs put - NAME <FILE`");
+        }
         if (!Files.exists(path)) {
             throw new NoSuchFileException(file);
         }

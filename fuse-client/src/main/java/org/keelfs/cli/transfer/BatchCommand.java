@@ -117,6 +117,9 @@ public final class BatchCommand implements Callable<Integer> {
     }
 
     private List<NameChange> read() throws IOException {
+        if (!file.equals("-") && Files.isDirectory(Path.of(file))) {
+            throw new CliException(ExitCode.USAGE, file + " is a directory");
+        }
         byte[] bytes;
         try (InputStream in = file.equals("-") ? System.in : Files.newInputStream(Path.of(file))) {
             bytes = TextInput.read(in, file.equals("-") ? "the input" : file, FILE_BYTES_MAX);

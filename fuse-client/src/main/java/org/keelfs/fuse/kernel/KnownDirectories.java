@@ -54,8 +54,9 @@ final class KnownDirectories {
         }
         var removed = new CachedAttributes(known.withLinkCount(0), 0);
         return switch (x.opcode()) {
-            case Opcode.GETATTR -> Encoder.attributesAnswer(x.reply(), Exchange.BODY_AT, removed);
-            case Opcode.STATX -> Encoder.statx(x.reply(), Exchange.BODY_AT, removed);
+            case Opcode.GETATTR ->
+                    Encoder.attributesAnswer(x.reply(), Exchange.BODY_AT, onAttributes(removed));
+            case Opcode.STATX -> Encoder.statx(x.reply(), Exchange.BODY_AT, onAttributes(removed));
             case Opcode.ACCESS -> 0;
             case Opcode.GETXATTR -> throw new FsException(Errno.ENODATA);
             case Opcode.SETATTR,
@@ -64,7 +65,8 @@ final class KnownDirectories {
                     Opcode.READDIR,
                     Opcode.READDIRPLUS ->
                     throw new FsException(Errno.ENOENT);
-            default -> throw stale;
+            // ESTALE may concern an entry instead. The kernel has checked permissions before.
+            default -> throw known.linkCount() == 0 ? new FsException(Errno.ENOENT) : stale;
         };
     }
 }

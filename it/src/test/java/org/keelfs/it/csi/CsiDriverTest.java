@@ -229,7 +229,7 @@ final class CsiDriverTest {
     }
 
     @Test
-    @Tag(Tags.EXTENDED)
+    @Tag(Tags.FAULTS)
     void aSnapshotOfADecimalSizeIsRestoredAtThatSize() {
         long bytes = 10_000_000_000L;
         String id = client.create("decimal", bytes);
@@ -255,7 +255,7 @@ final class CsiDriverTest {
     }
 
     @Test
-    @Tag(Tags.EXTENDED)
+    @Tag(Tags.FAULTS)
     void podsOfOneGroupShareTheFilesOfAClaim() {
         assertTrue(
                 client
@@ -319,7 +319,7 @@ final class CsiDriverTest {
     }
 
     @Test
-    @Tag(Tags.EXTENDED)
+    @Tag(Tags.FAULTS)
     void eachClaimHasItsOwnAccessTimeOptions() {
         List<String> options = List.of("rw", "noatime", "nodiratime");
         for (String option : options) {
@@ -349,7 +349,7 @@ final class CsiDriverTest {
     }
 
     @Test
-    @Tag(Tags.EXTENDED)
+    @Tag(Tags.FAULTS)
     void claimsAreListedWithTheirNamesAndUsage() throws IOException {
         var _ =
                 client.controller()
@@ -381,7 +381,7 @@ final class CsiDriverTest {
     }
 
     @Test
-    @Tag(Tags.EXTENDED)
+    @Tag(Tags.FAULTS)
     void aDeletedClaimIsKeptForItsTimeAndCanBeBroughtBack() throws IOException {
         for (String time : List.of("7", "-1d", "week", "99999999d")) {
             assertFails(Status.INVALID_ARGUMENT, "keepDeleted", () -> createKept("bad", time));

@@ -90,13 +90,14 @@ final class ContainersTest {
         run(
                 """
                 install -d -m 750 -o 1000 -g 50 $A/d; touch $A/d/f; mount --bind $A/d m
-                exec 5<$A/d; rm -r $B/d
-                await '[ "$(stat -c %h m)" = 0 ]'
+                mkdir $A/open; exec 5<$A/open; rm -r $B/d $B/open
+                sleep 10 # The server keeps a removed inode for a while.
                 is "$(stat -c '%a %u:%g %h %F' m)" '750 1000:50 0 directory'; is $(stat -L -c %h /dev/fd/5) 0
                 python3 -c 'import os; assert os.access("m", os.X_OK) and os.fstat(5).st_nlink == 0'
                 for call in 'cat m/f' 'touch m/x' 'mkdir m/y' 'ln -s a m/b' "stat $A/d"; do
                     exits 1 $call; says 'No such file'
                 done
+                (cd m; rm -f f)
                 exec 5<&-; umount m; mkdir $A/d; touch $A/d/new; is "$(ls $B/d)" new
                 """);
     }

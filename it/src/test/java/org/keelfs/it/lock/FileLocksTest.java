@@ -163,6 +163,7 @@ final class FileLocksTest {
     }
 
     @Test
+    @Tag(Tags.HISTORIES)
     void contendedDirectoryLocksLoseNoUpdateAndAreReleased() {
         String script =
                 """

@@ -13,6 +13,8 @@ import java.net.URISyntaxException;
 import java.time.Instant;
 import java.util.Objects;
 import java.util.Properties;
+import org.eclipse.angus.mail.smtp.SMTPAddressFailedException;
+import org.eclipse.angus.mail.util.MailConnectException;
 import org.keelfs.schema.MonitorTables.Alert;
 
 /**
@@ -72,6 +74,17 @@ public final class MailTarget implements AlertTarget {
         }
     }
 
+    private static String describe(MessagingException failure) {
+        Exception cause = failure.getNextException();
+        if (cause instanceof SMTPAddressFailedException refused) {
+            return refused.getAddress() + " is refused: " + refused.getMessage();
+        }
+        if (failure instanceof MailConnectException) {
+            return "cannot connect to alert-smtp: " + (cause == null ? "" : cause.getMessage());
+        }
+        return failure.getMessage() + (cause == null ? "" : ": " + cause.getMessage());
+    }
+
     @Override
     public String setting() {
         return "alert-mail";
@@ -93,9 +106,7 @@ public final class MailTarget implements AlertTarget {
                     "UTF-8");
             Transport.send(mail);
         } catch (MessagingException e) {
-            Exception cause = e.getNextException();
-            throw new IOException(
-                    e.getMessage() + (cause == null ? "" : ": " + cause.getMessage()), e);
+            throw new IOException(describe(e), e);
         }
     }
 }

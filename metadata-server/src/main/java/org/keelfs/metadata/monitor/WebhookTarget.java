@@ -93,7 +93,8 @@ public final class WebhookTarget implements AlertTarget {
                 throw new IOException("answered " + response.statusCode());
             }
         } catch (ConnectException e) {
-            throw new IOException("cannot connect", e); // The exception has no message.
+            throw new IOException(
+                    "cannot connect to " + url.getHost(), e); // The exception has no message.
         }
     }
 
