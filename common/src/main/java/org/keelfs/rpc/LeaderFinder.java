@@ -20,6 +20,7 @@ import org.keelfs.base.Endpoints;
 import org.keelfs.base.Invariant;
 import org.keelfs.base.TransferProgress;
 import org.keelfs.buffer.PayloadBuffer;
+import org.keelfs.security.tls.Role;
 import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
 import org.keelfs.wire.proto.MetadataProto.MetadataMember;
 import org.slf4j.Logger;
@@ -358,6 +359,10 @@ public final class LeaderFinder implements RpcClient {
         // gets a peer.
         if (!view.getGroup().isEmpty()) {
             leader.ask(POLL_NS, this::onAnswer);
+        }
+        // A backup belongs to its connection, and no other command comes near the limit.
+        if (transport.role() != Role.ADMIN) {
+            leader.closeWorn();
         }
         for (ServerAddress each : addresses.values()) {
             if (!each.equals(leader) && each.sinceAskedNs() > IDLE_NS) {

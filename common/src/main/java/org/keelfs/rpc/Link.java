@@ -149,11 +149,12 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
     }
 
     /**
-     * Returns whether the keys have protected so much that they should be replaced. Only a new
-     * connection does that, because Netty can start a key update in neither BoringSSL nor quiche.
+     * Returns how many times the keys have protected {@link RpcConfig#keyBytesMax}. Only a new
+     * connection replaces them, because Netty can start a key update in neither BoringSSL nor
+     * quiche.
      */
-    boolean isWorn() {
-        return keyBytes.get() >= config.keyBytesMax();
+    long wear() {
+        return keyBytes.get() / config.keyBytesMax();
     }
 
     boolean isClosed() {

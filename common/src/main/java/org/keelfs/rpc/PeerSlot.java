@@ -339,7 +339,7 @@ final class PeerSlot {
         if (isUsed || up.hasCalls()) {
             isUsed = false;
             idlePings.set(0);
-            if (up.isWorn() && attempt == null && !closed) {
+            if (up.wear() > 0 && attempt == null && !closed) {
                 begin(new Attempt());
             }
         } else if (expected.role() == Role.NODE && idlePings.incrementAndGet() >= IDLE_PINGS) {

@@ -21,8 +21,8 @@ package org.keelfs.rpc;
  * @param backoffFirstMs backoff after the first failed connection attempt; it doubles after each
  *     further failure
  * @param backoffMaxMs maximum backoff
- * @param keyBytesMax traffic after which a pool replaces a connection, and with it the keys; see
- *     {@link Link#isWorn}
+ * @param keyBytesMax traffic after which a connection is replaced, and with it the keys; see {@link
+ *     Link#wear}
  * @param kind the protocol of outgoing connections
  */
 public record RpcConfig(
@@ -82,40 +82,20 @@ public record RpcConfig(
 
     /** Returns a copy with a different maximum backoff between connection attempts. */
     public RpcConfig withBackoffMaxMs(int ms) {
-        return new RpcConfig(
-                eventLoops,
-                connectTimeoutMs,
-                pingMs,
-                requestBytesMax,
-                incomingBytesMax,
-                incomingTotalBytesMax,
-                replyBytesMax,
-                incomingCallsMax,
-                backoffFirstMs,
-                ms,
-                keyBytesMax,
-                kind);
+        return with(ms, keyBytesMax, kind);
     }
 
     /** A copy that connects by another protocol. */
     public RpcConfig withKind(TransportKind other) {
-        return new RpcConfig(
-                eventLoops,
-                connectTimeoutMs,
-                pingMs,
-                requestBytesMax,
-                incomingBytesMax,
-                incomingTotalBytesMax,
-                replyBytesMax,
-                incomingCallsMax,
-                backoffFirstMs,
-                backoffMaxMs,
-                keyBytesMax,
-                other);
+        return with(backoffMaxMs, keyBytesMax, other);
     }
 
     /** Returns a copy that replaces connections after a different amount of traffic. */
     RpcConfig withKeyBytesMax(long bytes) {
+        return with(backoffMaxMs, bytes, kind);
+    }
+
+    private RpcConfig with(int backoffMs, long keyBytes, TransportKind protocol) {
         return new RpcConfig(
                 eventLoops,
                 connectTimeoutMs,
@@ -126,9 +106,9 @@ public record RpcConfig(
                 replyBytesMax,
                 incomingCallsMax,
                 backoffFirstMs,
-                backoffMaxMs,
-                bytes,
-                kind);
+                backoffMs,
+                keyBytes,
+                protocol);
     }
 
     /** Returns a copy with a different connect timeout. */

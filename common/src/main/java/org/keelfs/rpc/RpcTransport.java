@@ -300,6 +300,10 @@ public final class RpcTransport implements AutoCloseable {
         return budgets;
     }
 
+    Role role() {
+        return self.role();
+    }
+
     /**
      * Returns whether messages from a peer with this role are checked against their field limits.
      * Servers check all peers except the metadata server, whose instructions they follow anyway.

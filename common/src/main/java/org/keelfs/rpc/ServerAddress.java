@@ -146,6 +146,18 @@ final class ServerAddress {
         failure = null;
     }
 
+    /**
+     * Closes the connections whose keys are worn, between two calls if possible. To their owner
+     * that is an ordinary break. Two connections at once could reorder recalls and replies.
+     */
+    void closeWorn() {
+        for (PeerSlot slot : List.of(main, side)) {
+            if (slot.link() instanceof Link link && link.wear() >= (link.hasCalls() ? 2 : 1)) {
+                link.close("its keys are worn");
+            }
+        }
+    }
+
     /** Closes both connections immediately. No further message from them is handled. */
     void abort(String reason) {
         main.abort(reason);

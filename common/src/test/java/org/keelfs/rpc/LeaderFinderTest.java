@@ -56,6 +56,7 @@ class LeaderFinderTest {
     private volatile List<MetadataMember> members = List.of();
     private volatile String group = "g";
     private volatile String named = "";
+    private RpcConfig config = RpcConfig.DEFAULT;
 
     /** Answers every other call with its own name. */
     private final class Server {
@@ -184,6 +185,26 @@ class LeaderFinderTest {
     }
 
     @Test
+    void aConnectionWithWornKeysIsClosedEvenIfACallNeverEnds() throws Exception {
+        a.incarnation = 1;
+        config = config.withKeyBytesMax(50_000);
+        var finder = knowing(a);
+        a.stopped = true;
+        var pending = call(finder);
+        await(a::holdsACall);
+        a.held.removeIf(each -> each.method() == Rpcs.STATUS);
+        a.resume();
+        await(
+                () -> {
+                    var _ = call(finder).thenAccept(RpcReply::release);
+                    return pending.isDone();
+                });
+        assertTrue(failureOf(pending).getMessage().contains("keys are worn"));
+        assertEquals("a", answerOf(call(finder)));
+        assertEquals(0, changes.get());
+    }
+
+    @Test
     void aSlowLeaderKeepsItsConnection() throws Exception {
         a.incarnation = 1;
         var finder = knowing(a);
@@ -308,7 +329,7 @@ class LeaderFinderTest {
     }
 
     private RpcTransport transport(String name, Role role) throws IOException {
-        transports.add(new RpcTransport(authority.issue(name, role, List.of()), RpcConfig.DEFAULT));
+        transports.add(new RpcTransport(authority.issue(name, role, List.of()), config));
         return transports.getLast();
     }
 

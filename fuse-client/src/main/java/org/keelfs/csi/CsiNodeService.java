@@ -241,12 +241,24 @@ public final class CsiNodeService extends NodeGrpc.NodeImplBase {
     /** The node may be shut down as soon as its last pod has ended. */
     private static void save(Path target) {
         try {
-            var _ = MountQuestions.ask(target, MountInspector.UNBIND + keyOf(target));
+            unbind(target);
         } catch (FsException e) {
             LOG.warn(
                     "Not all changes in {} are saved ({}); see the mount's log",
                     Printable.of(target.toString()),
                     e.errno());
+        }
+    }
+
+    /** During an upgrade, the mount may not know bind mounts yet. It then saves all its files. */
+    private static void unbind(Path target) {
+        try {
+            var _ = MountQuestions.ask(target, MountInspector.UNBIND + keyOf(target));
+        } catch (FsException e) {
+            if (e.errno() != Errno.ENODATA && e.errno() != Errno.EOPNOTSUPP) {
+                throw e;
+            }
+            var _ = MountQuestions.ask(target, MountInspector.SYNC);
         }
     }
 

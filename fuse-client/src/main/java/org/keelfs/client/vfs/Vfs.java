@@ -2,9 +2,7 @@ package org.keelfs.client.vfs;
 
 import java.nio.ByteBuffer;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
@@ -45,6 +43,7 @@ import org.keelfs.client.job.Jobs;
 import org.keelfs.client.kernel.KernelNames;
 import org.keelfs.client.kernel.LatestLookups;
 import org.keelfs.client.kernel.MovedFiles;
+import org.keelfs.client.kernel.RefusedPages;
 import org.keelfs.client.kernel.RootedKernelCache;
 import org.keelfs.client.lease.KernelCache;
 import org.keelfs.client.lease.LeaseReturns;
@@ -80,9 +79,6 @@ import org.slf4j.LoggerFactory;
  */
 public final class Vfs implements FileSystem {
     private static final Logger LOG = LoggerFactory.getLogger(Vfs.class);
-
-    /** How long a failed write waits for the kernel to drop its pages. */
-    private static final long DROP_MS = 20;
 
     private final Leases leases;
     private final NamespaceWriter writer;
@@ -123,6 +119,7 @@ public final class Vfs implements FileSystem {
     private final LeaseReturns leaseReturns;
     private final CommandSender sender;
     private final Executor notifier;
+    private final RefusedPages refusedPages;
     private final InodePermissions permissions;
     private final PackedFiles packed;
     private final Resumption resumption;
@@ -150,6 +147,7 @@ public final class Vfs implements FileSystem {
         this.notifier = notifier;
         this.root = new InodeId(session.volume().getRoot());
         this.kernel = new RootedKernelCache(kernelCache, root);
+        this.refusedPages = new RefusedPages(kernel, session::execute);
         this.meta = new NamespaceClient(session, writer::drain, writer::awaitDecided);
         this.kernelNames = kernelNames(session, leases, cache, kernel);
         this.lookups = new LatestLookups(kernel);
@@ -799,21 +797,13 @@ public final class Vfs implements FileSystem {
         return count;
     }
 
-    /**
-     * The kernel copies a buffered write into its pages before it asks, and Linux 7.3 keeps those
-     * bytes after an error. The wait is short, because the last page may be locked until the reply.
-     */
     private long writeOrDropPages(Call call, FileOperations.Write write) {
         int bytes = write.source().remaining();
         try {
             return files.write(jobs.admit(call), write);
         } catch (FsException e) {
             if (handles.file(write.handle()) instanceof Handles.FileHandle open && open.cached) {
-                CompletableFuture.runAsync(
-                                () -> kernel.invalidateData(write.inode(), write.offset(), bytes),
-                                notifier)
-                        .completeOnTimeout(null, DROP_MS, TimeUnit.MILLISECONDS)
-                        .join();
+                refusedPages.drop(write.inode(), write.offset(), bytes);
             }
             throw e;
         }

@@ -61,6 +61,9 @@ public final class KernelMount extends MountLife {
     private final ScheduledExecutorService watch =
             Executors.newSingleThreadScheduledExecutor(
                     Thread.ofPlatform().daemon().name("fuse-watch").factory());
+    private final ScheduledExecutorService directoryWatch =
+            Executors.newSingleThreadScheduledExecutor(
+                    Thread.ofPlatform().daemon().name("fuse-directories").factory());
 
     private volatile @Nullable KernelConnection connection;
     private volatile String obstacleToSync = "it is not mounted";
@@ -232,6 +235,11 @@ public final class KernelMount extends MountLife {
             Mounting.setReadAhead(known.mounted(), options.readAheadKb());
             var limit = new BackgroundLimit(control());
             watch(() -> limit.allowFor(requests.stalled()));
+            var moved = new MovedDirectories(fileSystem, notifier, known.mounted().device());
+            long pauseMs = MovedDirectories.INTERVAL_MS;
+            var _ =
+                    directoryWatch.scheduleWithFixedDelay(
+                            moved::check, pauseMs, pauseMs, TimeUnit.MILLISECONDS);
         }
         // Last, because the readers shut everything down at once if the mount has already ended.
         startReaders(fileSystem, inspector, negotiation);
@@ -369,6 +377,7 @@ public final class KernelMount extends MountLife {
     @CanIgnoreReturnValue
     private boolean endThreads() {
         watch.shutdown();
+        directoryWatch.shutdownNow();
         waiters.shutdown();
         return notifier.end();
     }

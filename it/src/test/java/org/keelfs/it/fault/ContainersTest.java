@@ -102,6 +102,33 @@ final class ContainersTest {
                 """);
     }
 
+    /** make would otherwise use $(CURDIR) for the new directory of the old name. */
+    @Test
+    void getcwdDoesNotReturnAPathThatAnotherHostHasChanged() {
+        run(
+                """
+                mkdir -p $A/{renamed,moved,to,above/d,stays/mounted,local,source/in}
+                mount -t tmpfs tmpfs $A/stays/mounted; cleanup() { umount -l m $A/stays/mounted; }
+                mount --bind $A/source m; mkdir $A/source/other
+                declare -A of; here=$PWD
+                for d in $A/{renamed,moved,above/d,stays,local} $here/m/{in,other}; do
+                    (cd $d; touch mine; exec sleep 600) & of[${d##*/}]=$!; await "[ -e $d/mine ]"
+                done
+                cwd() { readlink /proc/${of[$1]}/cwd; }
+                mv $A/local $A/local2; touch $B/{new,stays/new}
+                mv $B/renamed $B/old; mv $B/moved $B/to; mv $B/above $B/gone; mv $B/source/in $B/source/out
+                mkdir -p $B/{renamed,above/d}
+                for d in renamed moved d in; do
+                    await "cwd $d | grep -q deleted"; [ -e /proc/${of[$d]}/cwd/mine ]
+                done
+                mv $B/source $B/source2; mkdir $B/source; sleep 5
+                is "$(cwd stays; cwd local; cwd other)" "$(printf '%s\\n' $A/{stays,local2} $here/m/other)"
+                mountpoint -q $A/stays/mounted
+                ls -d $A/{old,to/moved,gone/d}
+                is "$(cwd renamed; cwd moved; cwd d)" "$(printf '%s\\n' $A/{old,to/moved,gone/d})"
+                """);
+    }
+
     @Test
     void programsThatTheMountMayNotInspectBypassThePageCache() {
         run(

@@ -1,0 +1,161 @@
+package org.keelfs.fuse.kernel;
+
+import java.io.File;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.base.Poll;
+import org.keelfs.client.activity.Processes;
+import org.keelfs.client.api.Call;
+import org.keelfs.client.api.FileSystem;
+import org.keelfs.client.lease.KernelCache;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.Name;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Makes getcwd(3) fail in a working directory whose path another host has changed. The kernel
+ * answers that call without a request, so a program would otherwise use the old path, which may by
+ * now lead to other files. The next lookup of the new path repairs it. Confined to one platform
+ * thread.
+ */
+final class MovedDirectories {
+    private static final Logger LOG = LoggerFactory.getLogger(MovedDirectories.class);
+
+    /** A check costs a directory that other hosts change one recall. */
+    static final long INTERVAL_MS = 2_000;
+
+    /** A rename on this host reaches the kernel's entries within this time. */
+    private static final Duration RENAME = Duration.ofMillis(200);
+
+    private final FileSystem fs;
+    private final KernelCache kernel;
+    private final String device;
+    private final NativeBuffer buffer = new NativeBuffer(NativeBuffer.PAGE);
+
+    /** Those whose path their process may not look up. Each try would go into the audit log. */
+    private final Set<WorkingDirectory> denied = new HashSet<>();
+
+    /**
+     * @param device "major:minor" of this mount
+     */
+    MovedDirectories(FileSystem fs, KernelCache kernel, String device) {
+        this.fs = fs;
+        this.kernel = kernel;
+        this.device = device;
+    }
+
+    /** Checks the working directories of all processes. Waits during an outage. */
+    void check() {
+        Map<WorkingDirectory, String> inUse = new HashMap<>();
+        Stream.ofNullable(new File("/proc").list())
+                .flatMap(Stream::of)
+                .filter(name -> Character.isDigit(name.charAt(0)))
+                .forEach(process -> read(process).ifPresent(found -> inUse.put(found, process)));
+        denied.retainAll(inUse.keySet());
+        inUse.keySet().removeAll(denied);
+        inUse.forEach(
+                (directory, process) -> {
+                    try {
+                        check(directory, process);
+                    } catch (IOException | FsException e) {
+                        if (e instanceof FsException failed && failed.errno() == Errno.EACCES) {
+                            denied.add(directory);
+                        }
+                        LOG.debug("{} is not checked: {}", directory.inode(), e.getMessage());
+                    }
+                });
+    }
+
+    private Optional<WorkingDirectory> read(String process) {
+        return WorkingDirectory.of(process, device, buffer);
+    }
+
+    private void check(WorkingDirectory directory, String process) throws IOException {
+        Call call = callOf(Integer.parseInt(process));
+        InodeId top = resolve(call, InodeId.ROOT, directory.top());
+        if (leadsThere(call, top, directory)) {
+            return;
+        }
+        Poll.pause(RENAME);
+        List<InodeId> ancestors = ancestors(call, directory.inode());
+        int depth = directory.below().size();
+        if (!ancestors.contains(top) && ancestors.size() >= depth) {
+            // The source of the bind mount has moved, which changes no path within that mount.
+            top = ancestors.get(depth - 1);
+        }
+        if (top == null || leadsThere(call, top, directory)) {
+            return;
+        }
+        // The kernel's entry is in the present parent if only an ancestor has moved.
+        List<Name> name = List.of(directory.below().getLast());
+        if (!ancestors.isEmpty()
+                && directory.inode().equals(resolve(call, ancestors.getFirst(), name))) {
+            drop(directory, process, ancestors.getFirst());
+        }
+        if (resolve(call, top, directory.below().subList(0, depth - 1)) instanceof InodeId former) {
+            drop(directory, process, former);
+        }
+    }
+
+    private boolean leadsThere(Call call, @Nullable InodeId top, WorkingDirectory directory) {
+        return top != null && directory.inode().equals(resolve(call, top, directory.below()));
+    }
+
+    /** From the parent to the root. Empty for a removed directory. */
+    private List<InodeId> ancestors(Call call, InodeId directory) {
+        var found = new ArrayList<InodeId>();
+        InodeId at = directory;
+        while (!at.equals(InodeId.ROOT)
+                && resolve(call, at, List.of(Name.of(".."))) instanceof InodeId parent
+                && !found.contains(parent)) {
+            found.add(parent);
+            at = parent;
+        }
+        return found;
+    }
+
+    private void drop(WorkingDirectory directory, String process, InodeId parent) {
+        if (read(process).equals(Optional.of(directory))) {
+            kernel.dropName(parent, directory.below().getLast());
+        }
+    }
+
+    /** Returns null if the path leads nowhere. */
+    private @Nullable InodeId resolve(Call call, InodeId from, List<Name> path) {
+        try {
+            InodeId at = from;
+            for (Name name : path) {
+                at = fs.lookup(call, at, name).attributes().inode();
+            }
+            return at;
+        } catch (FsException e) {
+            if (Set.of(Errno.ENOENT, Errno.ENOTDIR, Errno.ESTALE).contains(e.errno())) {
+                return null;
+            }
+            throw e;
+        }
+    }
+
+    private static Call callOf(int process) throws IOException {
+        Map<String, String> status = Processes.status(process);
+        int uid = idOf(status, "Uid");
+        return new Call(ProcessCredentials.read(process, uid, idOf(status, "Gid")), 0, 0, true);
+    }
+
+    /** The last ID of the line is the one for file systems. */
+    private static int idOf(Map<String, String> status, String line) {
+        return Integer.parseUnsignedInt(status.getOrDefault(line, "0").replaceFirst(".*\\s", ""));
+    }
+}
