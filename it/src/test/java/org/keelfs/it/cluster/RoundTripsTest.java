@@ -392,8 +392,13 @@ final class RoundTripsTest {
                         "mkdir anew && " + write.formatted("a longer line") + " && sync anew/*",
                         SHELL)
                 .orThrow();
+        // The write-back goes out meanwhile, in smaller batches on a slower host.
+        String toNodes = "keelfs_rpc_calls_total{method=\"sectors\"";
+        double before = sum(toNodes, "mount1");
         double calls = callsForEach(1, write.formatted("short"));
-        assertTrue(calls < OTHERS, calls + " calls for each file");
+        double ofNodes = (sum(toNodes, "mount1") - before) / 200;
+        assertTrue(calls - ofNodes < OTHERS, calls - ofNodes + " server calls for each file");
+        assertTrue(ofNodes < 2, ofNodes + " node calls for each file, where a quorum takes 2");
         // The old bytes must not come back behind the new ones.
         String grown = "cd '%s' && truncate -s 20 anew/* && cat anew/* | tr -d '\\0' | uniq -c";
         assertEquals(
