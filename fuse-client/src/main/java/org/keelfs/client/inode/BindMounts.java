@@ -73,6 +73,10 @@ public final class BindMounts {
         }
     }
 
+    public boolean hasAtimeOptions() {
+        return hasAtimeOptions;
+    }
+
     private void index() {
         policies =
                 byKey.values().stream()

@@ -221,10 +221,12 @@ public final class Inheritance {
 
     /** Takes over the directory entries in the kernel. Never waits. */
     public void restoreNames(Facts facts) {
+        // The access time options of a bind mount go by names, which only lookups tell.
+        boolean needsLookups = parts.binds().hasAtimeOptions();
         kernelNames.inherit(
                 facts,
                 server.session().leaseTerm().toNanos(),
-                inode -> parts.leases().holds(inode, LeaseMode.READ));
+                inode -> !needsLookups && parts.leases().holds(inode, LeaseMode.READ));
     }
 
     /**
