@@ -10,7 +10,6 @@ import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
-import org.keelfs.cli.session.UnitOptions;
 import org.keelfs.cli.session.VolumeSession;
 import org.keelfs.config.Quantity;
 import org.keelfs.wire.proto.SnapshotProto.ListSnapshotsReply;
@@ -20,6 +19,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.TypeConversionException;
 
 /** The command {@code keelfs snapshot schedule}. */
 @Command(
@@ -61,13 +61,14 @@ final class ScheduleCommand implements Callable<Integer> {
 
         @Override
         public String convert(String text) {
-            return PERIOD.matcher(text.replace(" ", ""))
-                    .replaceAll(
-                            period ->
-                                    Quantity.TIME.format(
-                                            new UnitOptions.Time()
-                                                    .convert(period.group())
-                                                    .toMillis()));
+            try {
+                return PERIOD.matcher(text.replace(" ", ""))
+                        .replaceAll(
+                                period ->
+                                        Quantity.TIME.format(Quantity.TIME.parse(period.group())));
+            } catch (IllegalArgumentException e) {
+                throw new TypeConversionException(e.getMessage());
+            }
         }
     }
 
