@@ -77,6 +77,7 @@ final class Dispatch {
     private final boolean mayKeepAbsences;
 
     final KnownDirectories directories = new KnownDirectories();
+    final LocalRenames renames = new LocalRenames();
 
     Dispatch(FileSystem fs, KernelCache kernel, Inspector inspector, Negotiation negotiation) {
         this.fs = fs;
@@ -396,7 +397,7 @@ final class Dispatch {
         Name from = x.nameAt(namesAt);
         Name to = x.nameAt(namesAt + from.length() + 1);
         var newParent = new InodeId(x.longAt(RenameIn.NEWDIR));
-        fs.rename(call, x.inode(), from, newParent, to, flags);
+        renames.run(from, to, () -> fs.rename(call, x.inode(), from, newParent, to, flags));
         return 0;
     }
 

@@ -235,11 +235,6 @@ public final class KernelMount extends MountLife {
             Mounting.setReadAhead(known.mounted(), options.readAheadKb());
             var limit = new BackgroundLimit(control());
             watch(() -> limit.allowFor(requests.stalled()));
-            var moved = new MovedDirectories(fileSystem, notifier, known.mounted().device());
-            long pauseMs = MovedDirectories.INTERVAL_MS;
-            var _ =
-                    directoryWatch.scheduleWithFixedDelay(
-                            moved::check, pauseMs, pauseMs, TimeUnit.MILLISECONDS);
         }
         // Last, because the readers shut everything down at once if the mount has already ended.
         startReaders(fileSystem, inspector, negotiation);
@@ -319,6 +314,15 @@ public final class KernelMount extends MountLife {
 
     private void startReaders(FileSystem fileSystem, Inspector inspector, Negotiation negotiation) {
         var dispatch = new Dispatch(fileSystem, notifier, inspector, negotiation);
+        if (connection instanceof KernelConnection known) {
+            var moved =
+                    new MovedDirectories(
+                            fileSystem, notifier, dispatch.renames, known.mounted().device());
+            long pauseMs = MovedDirectories.INTERVAL_MS;
+            var _ =
+                    directoryWatch.scheduleWithFixedDelay(
+                            moved::check, pauseMs, pauseMs, TimeUnit.MILLISECONDS);
+        }
         var serving =
                 new Serving(
                         dispatch,

@@ -9,6 +9,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -39,7 +40,13 @@ final class MovedDirectories {
     /** A rename on this host reaches the kernel's entries within this time. */
     private static final Duration RENAME = Duration.ofMillis(200);
 
+    /** A directory to which its path did not lead, and the count of that path's local renames. */
+    private record Suspect(
+            WorkingDirectory directory, String process, Call call, OptionalLong renames) {}
+
     private final FileSystem fs;
+    private final LocalRenames renames;
+    private final Map<String, ListedMount> mounts = new HashMap<>();
     private final KernelCache kernel;
     private final String device;
     private final NativeBuffer buffer = new NativeBuffer(NativeBuffer.PAGE);
@@ -50,7 +57,8 @@ final class MovedDirectories {
     /**
      * @param device "major:minor" of this mount
      */
-    MovedDirectories(FileSystem fs, KernelCache kernel, String device) {
+    MovedDirectories(FileSystem fs, KernelCache kernel, LocalRenames renames, String device) {
+        this.renames = renames;
         this.fs = fs;
         this.kernel = kernel;
         this.device = device;
@@ -58,6 +66,7 @@ final class MovedDirectories {
 
     /** Checks the working directories of all processes. Waits during an outage. */
     void check() {
+        mounts.clear();
         Map<WorkingDirectory, String> inUse = new HashMap<>();
         Stream.ofNullable(new File("/proc").list())
                 .flatMap(Stream::of)
@@ -65,30 +74,52 @@ final class MovedDirectories {
                 .forEach(process -> read(process).ifPresent(found -> inUse.put(found, process)));
         denied.retainAll(inUse.keySet());
         inUse.keySet().removeAll(denied);
-        inUse.forEach(
-                (directory, process) -> {
-                    try {
-                        check(directory, process);
-                    } catch (IOException | FsException e) {
-                        if (e instanceof FsException failed && failed.errno() == Errno.EACCES) {
-                            denied.add(directory);
-                        }
-                        LOG.debug("{} is not checked: {}", directory.inode(), e.getMessage());
-                    }
-                });
-    }
-
-    private Optional<WorkingDirectory> read(String process) {
-        return WorkingDirectory.of(process, device, buffer);
-    }
-
-    private void check(WorkingDirectory directory, String process) throws IOException {
-        Call call = callOf(Integer.parseInt(process));
-        InodeId top = resolve(call, InodeId.ROOT, directory.top());
-        if (leadsThere(call, top, directory)) {
+        var suspects = new ArrayList<Suspect>();
+        inUse.forEach((directory, process) -> suspect(directory, process).ifPresent(suspects::add));
+        if (suspects.isEmpty()) {
             return;
         }
         Poll.pause(RENAME);
+        mounts.clear();
+        for (Suspect suspect : suspects) {
+            try {
+                correct(suspect);
+            } catch (FsException e) {
+                onFailure(suspect.directory, e);
+            }
+        }
+    }
+
+    private Optional<WorkingDirectory> read(String process) {
+        return WorkingDirectory.of(process, device, buffer, mounts);
+    }
+
+    private Optional<Suspect> suspect(WorkingDirectory directory, String process) {
+        try {
+            Call call = callOf(Integer.parseInt(process));
+            OptionalLong count = renames.count(directory.path());
+            return count.isEmpty()
+                            || leadsThere(
+                                    call, resolve(call, InodeId.ROOT, directory.top()), directory)
+                    ? Optional.empty()
+                    : Optional.of(new Suspect(directory, process, call, count));
+        } catch (IOException | FsException e) {
+            onFailure(directory, e);
+            return Optional.empty();
+        }
+    }
+
+    private void onFailure(WorkingDirectory directory, Exception e) {
+        if (e instanceof FsException failed && failed.errno() == Errno.EACCES) {
+            denied.add(directory);
+        }
+        LOG.debug("{} is not checked: {}", directory.inode(), e.getMessage());
+    }
+
+    private void correct(Suspect suspect) {
+        WorkingDirectory directory = suspect.directory;
+        Call call = suspect.call;
+        InodeId top = resolve(call, InodeId.ROOT, directory.top());
         List<InodeId> ancestors = ancestors(call, directory.inode());
         int depth = directory.below().size();
         if (!ancestors.contains(top) && ancestors.size() >= depth) {
@@ -102,10 +133,10 @@ final class MovedDirectories {
         List<Name> name = List.of(directory.below().getLast());
         if (!ancestors.isEmpty()
                 && directory.inode().equals(resolve(call, ancestors.getFirst(), name))) {
-            drop(directory, process, ancestors.getFirst());
+            drop(suspect, ancestors.getFirst());
         }
         if (resolve(call, top, directory.below().subList(0, depth - 1)) instanceof InodeId former) {
-            drop(directory, process, former);
+            drop(suspect, former);
         }
     }
 
@@ -126,8 +157,10 @@ final class MovedDirectories {
         return found;
     }
 
-    private void drop(WorkingDirectory directory, String process, InodeId parent) {
-        if (read(process).equals(Optional.of(directory))) {
+    private void drop(Suspect suspect, InodeId parent) {
+        WorkingDirectory directory = suspect.directory;
+        if (read(suspect.process).equals(Optional.of(directory))
+                && renames.count(directory.path()).equals(suspect.renames)) {
             kernel.dropName(parent, directory.below().getLast());
         }
     }

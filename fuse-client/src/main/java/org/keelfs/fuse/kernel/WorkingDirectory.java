@@ -5,6 +5,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
 import org.keelfs.model.InodeId;
@@ -32,8 +33,10 @@ record WorkingDirectory(InodeId inode, List<Name> top, List<Name> below) {
      * its name, or cannot be inspected. That includes kernels before Linux 5.8.
      *
      * @param device "major:minor" of this file system
+     * @param mounts the mounts that were read before, by their IDs. More are added
      */
-    static Optional<WorkingDirectory> of(String process, String device, NativeBuffer buffer) {
+    static Optional<WorkingDirectory> of(
+            String process, String device, NativeBuffer buffer, Map<String, ListedMount> mounts) {
         String link = "/proc/" + process + "/cwd";
         long address = buffer.address(0, STATX_BYTES);
         ByteBuffer found = buffer.bytes();
@@ -45,20 +48,26 @@ record WorkingDirectory(InodeId inode, List<Name> top, List<Name> below) {
         var inode = new InodeId(found.getLong(STX_INO_AT));
         try {
             String path = Files.readSymbolicLink(Path.of(link)).toString();
-            return mountOf(process, Long.toString(found.getLong(STX_MNT_ID_AT)))
-                    .flatMap(mount -> on(mount, inode, path));
+            String id = Long.toString(found.getLong(STX_MNT_ID_AT));
+            if (!mounts.containsKey(id)) {
+                mountsOf(process).forEach(mount -> mounts.put(mount.id(), mount));
+            }
+            return Optional.ofNullable(mounts.get(id)).flatMap(mount -> on(mount, inode, path));
         } catch (IOException _) {
             return Optional.empty();
         }
     }
 
     /** The paths in the list of a process that has changed its root do not fit its link. */
-    private static Optional<ListedMount> mountOf(String process, String id) throws IOException {
+    private static List<ListedMount> mountsOf(String process) throws IOException {
         boolean hasRoot =
                 Files.readSymbolicLink(Path.of("/proc", process, "root")).getNameCount() == 0;
-        return ListedMount.of(hasRoot ? process : "self").stream()
-                .filter(mount -> mount.id().equals(id))
-                .findFirst();
+        return ListedMount.of(hasRoot ? process : "self");
+    }
+
+    /** All names of the path. */
+    List<Name> path() {
+        return Stream.concat(top.stream(), below.stream()).toList();
     }
 
     private static Optional<WorkingDirectory> on(ListedMount mount, InodeId inode, String path) {

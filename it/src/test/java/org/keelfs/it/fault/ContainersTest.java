@@ -130,6 +130,28 @@ final class ContainersTest {
     }
 
     @Test
+    void localRenamesBackAndForthLeaveWorkingDirectoriesAlone() {
+        run(
+                """
+                for i in $(seq 24); do
+                    mkdir -p $A/$i/a$i/d
+                    python3 - $A/$i/{a$i,b$i} <<'END' & flippers+=($!)
+                import os, random, sys, time
+                old, new = sys.argv[1:]
+                os.chdir(old + "/d")
+                end = time.monotonic() + 30
+                while time.monotonic() < end:
+                    os.rename(old, new)
+                    old, new = new, old
+                    time.sleep(random.random() / 50)
+                    assert os.getcwd() == old + "/d"
+                END
+                done
+                for flipper in ${flippers[@]}; do wait $flipper; done
+                """);
+    }
+
+    @Test
     void programsThatTheMountMayNotInspectBypassThePageCache() {
         run(
                 """
