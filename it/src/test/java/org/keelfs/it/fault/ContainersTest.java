@@ -144,7 +144,8 @@ final class ContainersTest {
                     os.rename(old, new)
                     old, new = new, old
                     time.sleep(random.random() / 50)
-                    assert os.getcwd() == old + "/d"
+                    if os.getcwd() != old + "/d":
+                        sys.exit("a wrong path")
                 END
                 done
                 for flipper in ${flippers[@]}; do wait $flipper; done
