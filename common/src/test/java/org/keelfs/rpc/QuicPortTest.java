@@ -330,8 +330,11 @@ final class QuicPortTest {
             assertThrows(
                     BindException.class,
                     () -> far.listen(taken, RpcAccessPolicy.STORAGE_NODE, ECHO));
-            assertEquals(
-                    taken, far.listen(taken, RpcAccessPolicy.STORAGE_NODE, ECHO, false).address());
+        }
+        // TCP chooses the port, because the connections of other tests occupy many.
+        var address = far.listen(ANY_PORT, RpcAccessPolicy.STORAGE_NODE, ECHO, false).address();
+        try (var other = new DatagramSocket(address)) {
+            assertEquals(address, other.getLocalSocketAddress());
         }
     }
 }
