@@ -24,8 +24,6 @@ public final class BindSource implements AutoCloseable {
     private static final int SYS_MOVE_MOUNT = 429;
     private static final int SYS_OPENAT2 = 437;
     private static final int SYS_MOUNT_SETATTR = 442;
-    private static final int O_PATH = 010000000;
-    private static final int AT_FDCWD = -100;
     private static final int AT_EMPTY_PATH = 0x1000;
     private static final int RESOLVE_NO_XDEV = 1;
     private static final int RESOLVE_NO_SYMLINKS = 4;
@@ -71,7 +69,7 @@ public final class BindSource implements AutoCloseable {
      */
     public static BindSource open(Path mountPoint, String path) {
         FsException.require(isKeelfs(mountPoint), Errno.ENODEV, "Keelfs is not mounted");
-        int flags = O_PATH | Libc.O_CLOEXEC;
+        int flags = Libc.O_PATH | Libc.O_CLOEXEC;
         try (var root = new BindSource(Libc.CALLS.open(mountPoint.toString(), flags), mountPoint)) {
             // The mount may have ended between the check and the open(2).
             FsException.require(root.isOnKeelfs(), Errno.ENODEV, "Keelfs is not mounted");
@@ -88,7 +86,7 @@ public final class BindSource implements AutoCloseable {
      */
     BindSource below(byte[] path) {
         var how = new NativeBuffer(OPEN_HOW_BYTES);
-        how.bytes().putLong(0, O_PATH | Libc.O_CLOEXEC).putLong(8, 0);
+        how.bytes().putLong(0, Libc.O_PATH | Libc.O_CLOEXEC).putLong(8, 0);
         how.bytes().putLong(16, RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_XDEV);
         long address = how.address(0, OPEN_HOW_BYTES);
         byte[] terminated = Arrays.copyOf(path, path.length + 1);
@@ -171,7 +169,7 @@ public final class BindSource implements AutoCloseable {
             throw failure("cannot create " + target);
         }
         if (Libc.CALLS.syscall(
-                        SYS_MOVE_MOUNT, descriptor, "", AT_FDCWD, to, MOVE_MOUNT_F_EMPTY_PATH)
+                        SYS_MOVE_MOUNT, descriptor, "", Libc.AT_FDCWD, to, MOVE_MOUNT_F_EMPTY_PATH)
                 != 0) {
             FsException failure = failure("cannot mount on " + target);
             int _ = isNew ? Libc.CALLS.rmdir(to) : 0;

@@ -397,7 +397,10 @@ final class Dispatch {
         Name from = x.nameAt(namesAt);
         Name to = x.nameAt(namesAt + from.length() + 1);
         var newParent = new InodeId(x.longAt(RenameIn.NEWDIR));
-        renames.run(from, to, () -> fs.rename(call, x.inode(), from, newParent, to, flags));
+        renames.run(
+                LocalRenames.slot(x.inode(), from),
+                LocalRenames.slot(newParent, to),
+                () -> fs.rename(call, x.inode(), from, newParent, to, flags));
         return 0;
     }
 

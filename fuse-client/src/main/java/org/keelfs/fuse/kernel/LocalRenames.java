@@ -1,39 +1,48 @@
 package org.keelfs.fuse.kernel;
 
-import java.util.List;
-import java.util.OptionalLong;
+import java.util.concurrent.atomic.AtomicIntegerArray;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicLongArray;
+import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 
 /**
- * Counts the renames of this host by name, so that a path that changes and changes back is not
- * taken for unchanged. Names may share a counter. Thread-safe.
+ * Remembers which directory entries this host has renamed lately, so that a path that changes and
+ * changes back is not taken for unchanged. Entries may share a slot. Thread-safe.
  */
 final class LocalRenames {
-    private static final int SLOTS = 1 << 12;
+    private static final int SLOTS = 1 << 14;
 
-    private final AtomicLongArray begun = new AtomicLongArray(SLOTS);
-    private final AtomicLongArray ended = new AtomicLongArray(SLOTS);
+    private final AtomicLong clock = new AtomicLong();
+    private final AtomicIntegerArray running = new AtomicIntegerArray(SLOTS);
+    private final AtomicLongArray endedAt = new AtomicLongArray(SLOTS);
 
-    private static int slot(Name name) {
-        return name.hashCode() & (SLOTS - 1);
+    static int slot(InodeId directory, Name name) {
+        return (31 * directory.hashCode() + name.hashCode()) & (SLOTS - 1);
     }
 
-    void run(Name from, Name to, Runnable rename) {
-        begun.incrementAndGet(slot(from));
-        begun.incrementAndGet(slot(to));
+    void run(int fromSlot, int toSlot, Runnable rename) {
+        running.incrementAndGet(fromSlot);
+        running.incrementAndGet(toSlot);
         try {
             rename.run();
         } finally {
-            ended.incrementAndGet(slot(from));
-            ended.incrementAndGet(slot(to));
+            end(fromSlot);
+            end(toSlot);
         }
     }
 
-    /** Returns a number that grows with each rename of these names, or nothing during one. */
-    OptionalLong count(List<Name> names) {
-        long done = names.stream().mapToLong(name -> ended.get(slot(name))).sum();
-        long all = names.stream().mapToLong(name -> begun.get(slot(name))).sum();
-        return all == done ? OptionalLong.of(all) : OptionalLong.empty();
+    private void end(int slot) {
+        endedAt.accumulateAndGet(slot, clock.incrementAndGet(), Math::max);
+        running.decrementAndGet(slot);
+    }
+
+    /** The present moment, for {@link #isQuietSince}. */
+    long now() {
+        return clock.get();
+    }
+
+    boolean isQuietSince(int slot, long moment) {
+        return running.get(slot) == 0 && endedAt.get(slot) <= moment;
     }
 }

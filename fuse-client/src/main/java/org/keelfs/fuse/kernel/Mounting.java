@@ -30,7 +30,6 @@ public final class Mounting {
     // From linux/mount.h and linux/fcntl.h. These calls have the same numbers on x86-64 and arm64.
     private static final int SYS_OPEN_TREE = 428;
     private static final int SYS_MOVE_MOUNT = 429;
-    private static final int AT_FDCWD = -100;
     private static final int OPEN_TREE_CLONE = 1;
     private static final int MOVE_MOUNT_F_EMPTY_PATH = 4;
     private static final int MOVE_MOUNT_BENEATH = 0x200;
@@ -78,7 +77,10 @@ public final class Mounting {
      */
     private static void removeCovered(Path dir) {
         int flags = OPEN_TREE_CLONE | Libc.O_CLOEXEC;
-        int clone = (int) Libc.CALLS.syscall(SYS_OPEN_TREE, AT_FDCWD, dir.toString(), flags, "", 0);
+        int clone =
+                (int)
+                        Libc.CALLS.syscall(
+                                SYS_OPEN_TREE, Libc.AT_FDCWD, dir.toString(), flags, "", 0);
         if (clone < 0) {
             LOG.warn("the dead mount stays under the new one: open_tree: {}", Libc.error());
             return;
@@ -97,7 +99,8 @@ public final class Mounting {
 
     private static boolean attach(int clone, Path dir, int flags) {
         int all = flags | MOVE_MOUNT_F_EMPTY_PATH;
-        return Libc.CALLS.syscall(SYS_MOVE_MOUNT, clone, "", AT_FDCWD, dir.toString(), all) == 0;
+        return Libc.CALLS.syscall(SYS_MOVE_MOUNT, clone, "", Libc.AT_FDCWD, dir.toString(), all)
+                == 0;
     }
 
     private static Device mountAsRoot(Path dir, MountOptions options) {

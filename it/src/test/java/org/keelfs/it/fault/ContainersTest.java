@@ -130,6 +130,44 @@ final class ContainersTest {
     }
 
     @Test
+    void getcwdNoticesRenamesWithOddNamesRootsAndThreads() {
+        run(
+                """
+                cat >watch.py <<'END'
+                import ctypes, os, sys, threading, time
+                how, top = sys.argv[1], os.fsencode(sys.argv[2])
+                def watch():
+                    if how == "thread":
+                        assert ctypes.CDLL(None).unshare(0x200) == 0
+                    os.chdir(top + b"/" + os.listdir(top)[0])
+                    if how == "inside":
+                        os.chroot(top)
+                    if how == "above":
+                        os.chroot("/" + sys.argv[2].split("/")[1])
+                    os.getcwdb()
+                    os.mkdir("ready")
+                    try:
+                        while os.getcwdb():
+                            time.sleep(0.1)
+                    except FileNotFoundError:
+                        os.mkdir("noticed")
+                threading.Thread(target=watch).start()
+                END
+                mkdir -p $A/bytes/$'\\xff' "$A/suffix/d (deleted)" $A/{thread,inside,above}/d $A/busy/d
+                cases='bytes suffix thread inside above'
+                for how in $cases; do
+                    unshare --mount --propagation unchanged python3 watch.py $how $A/$how &
+                    await "[ -e $B/$how/*/ready ]"
+                done
+                (while mv $A/busy/{d,e} && mv $A/busy/{e,d}; do :; done) & busy=$!
+                sleep 3; is "$(find $B/ -name noticed)" ''
+                for how in $cases; do mv $B/$how/* $B/$how/moved; done
+                for how in $cases; do await "[ -e $B/$how/moved/noticed ]"; done
+                kill $busy; wait $busy || true
+                """);
+    }
+
+    @Test
     void localRenamesBackAndForthLeaveWorkingDirectoriesAlone() {
         run(
                 """
