@@ -16,12 +16,25 @@ run() {
     esac
     [ "$(id -u)" -eq 0 ] || die "needs root"
     "$1"
+    [ "$1" = down ] || list_daemons
+}
+
+# list_daemons: writes a pid file into DIR/daemons for each process of the file system.
+list_daemons() {
+    local name pid
+    mkdir "$dir/daemons"
+    for name in "${spaces[@]}"; do
+        for pid in $(ip netns pids "$name" 2>/dev/null); do
+            grep -qsx delay-line "/proc/$pid/comm" || echo "$pid" >"$dir/daemons/$pid.pid"
+        done
+    done
 }
 
 in_ns() { nsenter --net="/run/netns/$ns" "$@"; }
 
 # The servers are in the namespace $ns, and the mounts in $mounts_ns.
 mounts_ns="$ns-mounts"
+spaces=("$ns" "$ns-mounts"{,{1..9}})
 [ -z "${BENCH_LOOPBACK:-}" ] || mounts_ns="$ns"
 at_mounts() { ns="$mounts_ns" "$@"; }
 
@@ -32,6 +45,7 @@ mapfile -t mount_numbers < <(seq "${BENCH_HOSTS:-2}")
 at_mount() { ns="$mounts_ns${BENCH_HOSTS:+$1}" "${@:2}"; }
 
 # make_ns: makes the namespaces. Two mounts share one link of 1 Gbit/s with a round trip of 1 ms.
+# With BENCH_FAST, it has no rate limit and a round trip of 0.1 ms.
 # With BENCH_HOSTS, each mount has its own link of 100 Mbit/s with a round trip of BENCH_RTT_MS.
 make_ns() {
     local i
@@ -43,6 +57,10 @@ make_ns() {
         return
     fi
     gcc -O2 -o "$dir/delay-line" "$KEELFS_ROOT/scripts/peers/delay-line.c"
+    if [ -n "${BENCH_FAST:-}" ]; then
+        make_link 1 50
+        return
+    fi
     if [ -z "${BENCH_HOSTS:-}" ]; then
         make_link 1 500 rate 1gbit burst 512k latency 50ms
         return
@@ -72,7 +90,7 @@ make_link() {
 # shape DEVICE TBF_OPTION...: large packets keep the CPU time of the delay low.
 shape() {
     in_ns ip link set "$1" up mtu 65000
-    in_ns tc qdisc add dev "$1" root tbf "${@:2}"
+    [ "$#" -eq 1 ] || in_ns tc qdisc add dev "$1" root tbf "${@:2}"
 }
 
 # await COMMAND...: until it succeeds.
@@ -100,7 +118,7 @@ unmount() {
 
 # down: unmounts, ends the processes of the namespaces, and removes them with all files.
 down() {
-    local i name pids signal=TERM spaces=("$ns" "$ns-mounts"{,{1..9}})
+    local i name pids signal=TERM
     unmount "$dir"/mnt{1..9} "$dir"/lower{1,2}
     for ((i = 0; i < 50; i++)); do
         pids="$(for name in "${spaces[@]}"; do ip netns pids "$name" 2>/dev/null || true; done)"

@@ -226,17 +226,21 @@ final class BenchJobs {
                         "IOPS",
                         (a, _) -> database(a.resolve("m"), true)),
                 new BenchJob(
-                        "checkout", "", "git, another branch", "files/s", (a, _) -> checkout(a)));
+                        "checkout", "", "git, another branch", "files/s", (a, _) -> checkout(a)),
+                new BenchJob("names", "", "create and unlink", "names/s", (a, b) -> names(a, b)));
     }
 
     /** Repeats the action for the duration of a job, and returns the runs per second. */
     private double repeat(JobSteps.NumberedAction action) throws IOException {
-        long beganNs = System.nanoTime();
-        int count = 0;
-        do {
-            action.run(count++);
-        } while (System.nanoTime() - beganNs < seconds * 1_000_000_000L);
-        return DirectoryBench.perSecond(count, beganNs);
+        return CpuMeter.timed(
+                () -> {
+                    long beganNs = System.nanoTime();
+                    int count = 0;
+                    do {
+                        action.run(count++);
+                    } while (System.nanoTime() - beganNs < seconds * 1_000_000_000L);
+                    return DirectoryBench.perSecond(count, beganNs);
+                });
     }
 
     private void maybeMakeTree() throws IOException {
@@ -264,6 +268,22 @@ final class BenchJobs {
         String differences = shell(repository, "git diff --name-only origin/other");
         require(differences.isEmpty(), "after the checkout, these files differ: " + differences);
         return result;
+    }
+
+    /** Each change waits for the metadata server, because another host has seen the directory. */
+    private double names(Path a, Path b) throws IOException {
+        Files.createDirectory(a.resolve("names"));
+        var _ = shell(b, "ls names");
+        SharedFiles.pause(IDLE_BEFORE_CHECKOUT);
+        return repeat(
+                i -> {
+                    Path name = a.resolve("names/" + i / 2);
+                    if (i % 2 == 0) {
+                        Files.createFile(name);
+                    } else {
+                        Files.delete(name);
+                    }
+                });
     }
 
     private static double imports(Path b) throws IOException {
@@ -348,11 +368,13 @@ final class BenchJobs {
     }
 
     private double iops(Path directory, String side, String options) throws IOException {
-        String out = fio(directory, options + " --output-format=json --runtime=" + seconds);
-        return new ObjectMapper()
-                .readTree(out.substring(out.indexOf('{')))
-                .at("/jobs/0/" + side + "/iops")
-                .asDouble();
+        var out = new StringBuilder();
+        String all = options + " --output-format=json --runtime=" + seconds;
+        double _ = rate(1, () -> out.append(fio(directory, all)));
+        var figures =
+                new ObjectMapper().readTree(out.substring(out.indexOf("{"))).at("/jobs/0/" + side);
+        CpuMeter.onlyBusyFor(Duration.ofMillis(figures.path("runtime").asLong()));
+        return figures.path("iops").asDouble();
     }
 
     private double load(Path b) throws IOException {

@@ -19,8 +19,16 @@ import java.util.stream.IntStream;
  * The rates of one line, for each target and round. Every target gets the same warm-up.
  *
  * @param cold the first rate of each target, from its warm-up; empty without a warm-up
+ * @param cpuUs the CPU time of a target's daemons for one unit of the rate, where it is known
  */
-record BenchRounds(Map<String, Double> cold, Map<String, List<Double>> rates) {
+record BenchRounds(
+        Map<String, Double> cold,
+        Map<String, List<Double>> rates,
+        Map<String, List<Double>> cpuUs) {
+    BenchRounds(Map<String, Double> cold, Map<String, List<Double>> rates) {
+        this(cold, rates, new LinkedHashMap<>());
+    }
+
     static BenchRounds measure(
             BenchLine line, List<BenchTarget> targets, Duration warmUp, int rounds) {
         Map<String, Double> cold = new HashMap<>();
@@ -45,35 +53,71 @@ record BenchRounds(Map<String, Double> cold, Map<String, List<Double>> rates) {
     }
 
     /**
-     * Measures lines that build on each other. Each round runs all of them in a new directory,
-     * without a warm-up. Prints its progress to standard error.
+     * Measures lines that build on each other. Each round runs all of them in a new directory.
+     * Prints its progress to standard error.
      */
     static SequencedMap<BenchLine, BenchRounds> measureInOrder(
-            List<BenchLine> lines, List<BenchTarget> targets, int rounds) throws IOException {
+            List<BenchLine> lines, List<BenchTarget> targets, Duration warmUp, int rounds) {
         var all = new LinkedHashMap<BenchLine, BenchRounds>();
+        lines.forEach(
+                line -> all.put(line, new BenchRounds(new HashMap<>(), new LinkedHashMap<>())));
+        for (BenchTarget target : lines.isEmpty() ? List.<BenchTarget>of() : targets) {
+            System.err.println("warming up " + target.label());
+            repeatFor(
+                    warmUp,
+                    () -> {
+                        BenchTarget below = target.newDirectory();
+                        all.forEach(
+                                (line, sofar) ->
+                                        round(line, List.of(below))
+                                                .forEach(sofar.cold::putIfAbsent));
+                        DirectoryBench.removeAll(below.here());
+                    });
+        }
         for (int i = 0; i < rounds; i++) {
-            var order = new ArrayList<BenchTarget>();
-            for (BenchTarget target : targets) {
-                order.add(BenchTarget.create(target.label(), target.here() + "," + target.there()));
-            }
+            var order = new ArrayList<>(targets.stream().map(BenchTarget::newDirectory).toList());
             Collections.rotate(order, -i);
-            for (BenchLine line : lines) {
-                Map<String, Double> round = round(line, order);
-                BenchRounds sofar =
-                        all.computeIfAbsent(
-                                line, _ -> new BenchRounds(round, new LinkedHashMap<>()));
-                var progress =
-                        new StringBuilder(
-                                "round %d of %d, %s:".formatted(i + 1, rounds, line.name()));
-                for (BenchTarget target : targets) {
-                    double rate = round.getOrDefault(target.label(), Double.NaN);
-                    sofar.rates.computeIfAbsent(target.label(), _ -> new ArrayList<>()).add(rate);
-                    progress.append(' ').append(DirectoryBench.figure(rate));
-                }
-                System.err.println(progress);
-            }
+            String count = "round %d of %d".formatted(i + 1, rounds);
+            all.forEach(
+                    (line, sofar) ->
+                            System.err.println(
+                                    count + ", " + sofar.addRound(line, order, targets)));
         }
         return all;
+    }
+
+    /** Returns the line's name and the rates, in the order of the columns. */
+    private String addRound(BenchLine line, List<BenchTarget> order, List<BenchTarget> columns) {
+        Map<String, CpuMeter> meters = new HashMap<>();
+        BenchLine.Preparation metered =
+                target -> {
+                    var meter =
+                            new CpuMeter(
+                                    target.pids().isEmpty() ? List.of() : target.processes("*"));
+                    meters.put(target.label(), meter);
+                    BenchLine.Measurement job = line.preparation().prepare(target);
+                    return () -> meter.run(job);
+                };
+        Map<String, Double> round =
+                round(
+                        new BenchLine(
+                                line.name(), line.title(), line.unit(), line.pause(), metered),
+                        order);
+        var progress = new StringBuilder(line.name() + ":");
+        for (BenchTarget target : columns) {
+            double rate = round.getOrDefault(target.label(), Double.NaN);
+            double cores =
+                    meters.get(target.label()) instanceof CpuMeter meter
+                            ? meter.cores()
+                            : Double.NaN;
+            double perSecond = line.unit().equals("1/min") ? rate / 60 : rate;
+            cold.putIfAbsent(target.label(), rate);
+            rates.computeIfAbsent(target.label(), _ -> new ArrayList<>()).add(rate);
+            cpuUs.computeIfAbsent(target.label(), _ -> new ArrayList<>())
+                    .add(1e6 * cores / perSecond);
+            progress.append(' ').append(DirectoryBench.figure(rate));
+        }
+        return progress.toString();
     }
 
     /** Runs the work at least once, unless the time is zero. */

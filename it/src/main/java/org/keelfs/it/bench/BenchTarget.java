@@ -1,6 +1,7 @@
 package org.keelfs.it.bench;
 
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -13,7 +14,7 @@ import java.util.stream.Stream;
  *
  * @param label the name of the column
  * @param mounts the path of the directory in each mount
- * @param pids the directory with the pid files of a Keelfs cluster
+ * @param pids the directory with the pid files of the file system's daemons
  */
 record BenchTarget(String label, List<Path> mounts, Optional<Path> pids) {
     /** Makes a new directory in the file system that {@code DIR[,SAME[,PIDS]]} describes. */
@@ -22,6 +23,17 @@ record BenchTarget(String label, List<Path> mounts, Optional<Path> pids) {
         Path here = Files.createTempDirectory(paths.getFirst(), "bench-");
         Path there = paths.get(paths.size() > 1 ? 1 : 0).resolve(here.getFileName());
         return new BenchTarget(label, List.of(here, there), paths.stream().skip(2).findFirst());
+    }
+
+    /** A new directory below this one. */
+    BenchTarget newDirectory() {
+        try {
+            Path name = Files.createTempDirectory(here(), "round-").getFileName();
+            return new BenchTarget(
+                    label, mounts.stream().map(top -> top.resolve(name)).toList(), pids);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 
     /** The directory in the first mount. */

@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 
-/** Prints the CPU time that all processes of a Keelfs cluster need for some kinds of work. */
+/** Prints the CPU time that all daemons of a file system need for some kinds of work. */
 final class CpuTimes {
     private static final int LIFE_ROUNDS_PER_SECOND = 4;
 

@@ -21,7 +21,7 @@ import java.util.stream.Stream;
  * Measures directories side by side for scripts/bench, which checks the arguments: {@code
  * DirectoryBench --rounds=N --size-mib=N --seconds=N --warm-up=SECONDS [--only=NAME,...]
  * [--picture=FILE] LABEL=DIR[,SAME[,PIDS]]...}. SAME is another mount of the directory's file
- * system, and PIDS has the pid files of a Keelfs cluster.
+ * system, and PIDS has the pid files of its daemons.
  *
  * <p>Every workload runs on each directory in turn, round after round, so that noise of the host
  * affects all of them. The table has medians and their ratio to the first directory. Higher is
@@ -73,6 +73,7 @@ public final class DirectoryBench {
                 BenchRounds.measureInOrder(
                         jobs.lines(name -> wanted.test(name) || wanted.test("jobs")),
                         targets,
+                        warmUp,
                         count);
         for (BenchLine line : lines) {
             System.err.println("measuring " + line.name());
@@ -86,6 +87,7 @@ public final class DirectoryBench {
                     System.out.println(row(line, labels, rounds));
                     chart.add(line.title() + ", " + line.unit(), rounds.medians());
                 });
+        printCpuTimes(results, labels);
         String picture = options.get("--picture");
         if (picture != null) {
             Files.writeString(Path.of(picture), chart.svg());
@@ -94,6 +96,22 @@ public final class DirectoryBench {
 
             new CpuTimes(workloads)
                     .print(targets.stream().filter(t -> t.pids().isPresent()).toList(), warmUp);
+        }
+    }
+
+    private static void printCpuTimes(Map<BenchLine, BenchRounds> results, List<String> labels) {
+        String title =
+                "\nCPU time of the daemons for each file, MiB or operation; lower is better\n";
+        for (var result : results.entrySet()) {
+            var times = new BenchRounds(Map.of(), result.getValue().cpuUs());
+            if (times.medians().values().stream().anyMatch(Double::isFinite)) {
+                BenchLine line = result.getKey();
+                var inUs =
+                        new BenchLine(
+                                line.name(), line.title(), "us", line.pause(), line.preparation());
+                System.out.println(title + row(inUs, labels, times).replace("wrong", "    -"));
+                title = "";
+            }
         }
     }
 

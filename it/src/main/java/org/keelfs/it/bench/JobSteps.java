@@ -57,9 +57,12 @@ final class JobSteps {
 
     /** Times an action that processes {@code count} items, and returns the items per second. */
     static double rate(int count, Action action) throws IOException {
-        long beganNs = System.nanoTime();
-        action.run();
-        return DirectoryBench.perSecond(count, beganNs);
+        return CpuMeter.timed(
+                () -> {
+                    long beganNs = System.nanoTime();
+                    action.run();
+                    return DirectoryBench.perSecond(count, beganNs);
+                });
     }
 
     /** Runs the numbers from 0 to {@code count}, exclusive, on some threads. */
