@@ -4,8 +4,11 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.util.BitSet;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.keelfs.client.data.ReadAhead.Window;
 
 class ReadAheadTest {
@@ -57,6 +60,45 @@ class ReadAheadTest {
             windows += readAhead.onRead(stream, at, at + 1).isEmpty() ? 0 : 1;
         }
         assertEquals(0, windows);
+    }
+
+    /** Counts the sectors that were not requested before their reader came. */
+    private long missed(int readers, int sectors, boolean descends) {
+        int part = 64 * RUN;
+        var requested = new BitSet();
+        long missed = 0;
+        for (int step = 0; step < part; step += sectors) {
+            for (int reader = 0; reader < readers; reader++) {
+                int from = reader * part + (descends ? part - step - sectors : step);
+                missed += sectors - requested.get(from, from + sectors).cardinality();
+                Window window = readAhead.onRead(stream, from, from + sectors);
+                requested.set((int) window.from(), (int) window.end());
+            }
+        }
+        return missed;
+    }
+
+    @ParameterizedTest
+    @CsvSource({"1,16,true", "1,32,true", "4,16,false", "4,32,true", "16,32,false", "16,1,true"})
+    void severalReadersAreFollowedUpAndDown(int readers, int sectors, boolean descends) {
+        long missed = missed(readers, sectors, descends);
+        assertTrue(missed <= 4L * readers * sectors, missed + " sectors");
+    }
+
+    /** The bounds are what a single ascending position fetches for these readers. */
+    @ParameterizedTest
+    @CsvSource({"1,0.6", "32,14.0", "256,3.5"})
+    void randomReadsOfASmallFileFetchLittleMore(int sectors, double percentMax) {
+        var random = new Random(1);
+        int reads = 200_000;
+        long extra = 0;
+        for (int i = 0; i < reads; i++) {
+            long at = (long) sectors * random.nextInt((1 << 16) / sectors);
+            Window window = readAhead.onRead(stream, at, at + sectors);
+            extra += window.end() - window.from();
+        }
+        double percent = 100.0 * extra / reads / sectors;
+        assertTrue(percent <= percentMax, percent + " %");
     }
 
     @Test
