@@ -1,7 +1,5 @@
 package org.keelfs.client.quorum;
 
-import org.jspecify.annotations.Nullable;
-
 /**
  * Estimates a lower bound of the rate at which this client can send over its network link. A state
  * machine that is guarded by {@link WriteRelay}.
@@ -41,11 +39,6 @@ final class LineRate {
     private double best;
     private double bestBefore;
 
-    /**
-     * Frames that were sent before this time are ignored. Null means that all frames are counted.
-     */
-    private @Nullable Long sinceNs;
-
     /** Bytes a second, or 0 before the first sample. */
     double bytesPerSecond() {
         return Math.max(best, bestBefore);
@@ -70,9 +63,6 @@ final class LineRate {
      * @param arrivedNs the latest time at which the node can have received the frame
      */
     void onDelivered(int bytes, long sentNs, long arrivedNs) {
-        if (sinceNs != null && sentNs - sinceNs < 0) {
-            return;
-        }
         boolean isLong =
                 lastNs - firstNs > Math.max(FLIGHT_NS_MAX, FLIGHT_LATENCIES * (arrivedNs - sentNs));
         if (flightBytes == 0 || sentNs - lastNs > 0 || isLong) {
@@ -89,12 +79,6 @@ final class LineRate {
         } else if (flightBytes >= BURST_BYTES * 3 / 2) {
             best = Math.max(best, rateOf(flightBytes - BURST_BYTES));
         }
-    }
-
-    /** The next flight has only frames that leave from now on. */
-    void beginFlight(long nowNs) {
-        flightBytes = 0;
-        sinceNs = nowNs;
     }
 
     private void onSending(long ns) {

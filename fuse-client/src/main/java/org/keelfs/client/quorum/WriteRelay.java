@@ -151,8 +151,7 @@ public final class WriteRelay {
     private boolean isWorthIt(List<NodeId> replicas, int bytes) {
         boolean busy = replicas.stream().anyMatch(node -> nodes.link(node).hasLargeFrames());
         synchronized (this) {
-            return policy.relays(
-                    (replicas.size() - 1L) * bytes, busy || pushedBytes > 0, System.nanoTime());
+            return policy.relays((replicas.size() - 1L) * bytes, busy || pushedBytes > 0);
         }
     }
 

@@ -4,7 +4,6 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 /** The choice of {@code auto}, on lines that deliver frames of 1 MiB one after the other. */
@@ -27,18 +26,14 @@ final class RelayPolicyTest {
     }
 
     private boolean relays() {
-        return policy.relays(2 * MIB, true, nowNs);
-    }
-
-    private long directRuns(int runs) {
-        return IntStream.range(0, runs).filter(_ -> !relays()).count();
+        return policy.relays(2 * MIB, true);
     }
 
     @Test
     void theFirstRunDecides() {
         assertFalse(relays());
         send(3, 200);
-        assertEquals(0, directRuns(2 * RelayPolicy.CYCLE_RUNS));
+        assertTrue(relays());
     }
 
     @Test
@@ -58,7 +53,7 @@ final class RelayPolicyTest {
 
     @Test
     void aFastLineOutlastsBusyMomentsButNotASlowerLine() {
-        send(3, 10_000);
+        send(3, 400_000);
         send(100, 500);
         assertFalse(relays());
         send(400, 200);
@@ -68,19 +63,16 @@ final class RelayPolicyTest {
     @Test
     void aSingleRunIsRelayedOnlyOnANarrowLine() {
         send(4, 1_000);
-        assertFalse(policy.relays(2 * MIB, false, nowNs));
+        assertFalse(policy.relays(2 * MIB, false));
         send(30, 10);
-        assertTrue(policy.relays(2 * MIB, false, nowNs));
+        assertTrue(policy.relays(2 * MIB, false));
     }
 
     @Test
-    void aTrialOfDirectRunsFindsAFastLine() {
-        send(20, 1_000);
-        assertEquals(RelayPolicy.TRIAL_RUNS, directRuns(RelayPolicy.CYCLE_RUNS));
-        // A frame from before the trial must not stretch its flight.
-        rate.onDelivered(MIB, nowNs - 500_000_000, nowNs + 5_000_000);
-        send(3 * RelayPolicy.TRIAL_RUNS, 3_000);
-        assertFalse(relays());
+    void aFastLineRelaysStreamsButNotShortRuns() {
+        send(300, 10_000);
+        assertTrue(relays());
+        assertFalse(policy.relays(256 << 10, true));
     }
 
     @Test
@@ -97,7 +89,7 @@ final class RelayPolicyTest {
         int bytes = 256 << 10;
         rate.onDelivered(bytes, 0, 300_000_000);
         rate.onDelivered(bytes, 1_000_000_000, 1_001_000_000);
-        assertFalse(policy.relays(2 * bytes, false, nowNs));
+        assertFalse(policy.relays(2 * bytes, false));
         assertTrue(relays(), "a short flight may be the burst of a token bucket");
     }
 
