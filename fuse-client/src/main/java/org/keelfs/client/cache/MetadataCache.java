@@ -71,6 +71,8 @@ public final class MetadataCache {
      * one prefers frequently used entries to new ones, whereas an application that walks a tree
      * needs the new ones. Guarded by itself.
      */
+    private final ScatteredReads scatteredReads;
+
     private final Map<InodeId, LastSeen> lastSeen = BoundedMap.lru(LAST_SEEN_MAX);
 
     private final Cache<InodeId, RemovedInode> removed;
@@ -92,6 +94,7 @@ public final class MetadataCache {
      */
     public MetadataCache(long inodesMax, long directoriesMax, MountRecord record) {
         this.record = record;
+        this.scatteredReads = new ScatteredReads(inodesMax / 4);
         this.inodes = bounded(inodesMax).build();
         this.extras =
                 Caffeine.newBuilder()
@@ -122,6 +125,10 @@ public final class MetadataCache {
                                     }
                                 })
                         .build();
+    }
+
+    public ScatteredReads scatteredReads() {
+        return scatteredReads;
     }
 
     /**
