@@ -435,6 +435,16 @@ public final class FileLocks {
         }
     }
 
+    /** Whether a job of this mount has locked a part of the inode exclusively. Never waits. */
+    public boolean isLockedExclusively(InodeId inode) {
+        if (!(inodes.find(inode) instanceof LockedInode s)) {
+            return false;
+        }
+        synchronized (s) {
+            return s.holders.hasExclusive();
+        }
+    }
+
     /** Whether a lock is held through this handle. Never waits. */
     public boolean isLocking(InodeId inode, long handle) {
         if (!(inodes.find(inode) instanceof LockedInode s)) {

@@ -61,6 +61,11 @@ final class LockHolders {
         return holders.get(owner);
     }
 
+    /** Whether a job has held an exclusive lock since it began to lock the inode. */
+    boolean hasExclusive() {
+        return holders.values().stream().anyMatch(Holder::exclusive);
+    }
+
     /** Returns the present holders, and forgets them. */
     Map<LockOwner, Holder> takeHolders() {
         var taken = new LinkedHashMap<>(holders);

@@ -10,11 +10,15 @@ import org.keelfs.client.api.Call;
 import org.keelfs.client.api.FileLock;
 import org.keelfs.client.inode.FileState;
 import org.keelfs.client.inode.FileStates;
+import org.keelfs.client.inode.InodeAccess;
 import org.keelfs.client.inode.WriteBacks;
 import org.keelfs.client.lease.KernelCache;
+import org.keelfs.client.lease.LeaseOptions;
+import org.keelfs.client.lease.Leases;
 import org.keelfs.client.lock.FileLocks;
 import org.keelfs.client.lock.RequestedLock;
 import org.keelfs.client.namespace.NamespaceWriter;
+import org.keelfs.lease.LeaseMode;
 import org.keelfs.lock.LockKind;
 import org.keelfs.lock.RangeLock;
 import org.keelfs.model.InodeId;
@@ -39,12 +43,16 @@ final class LockOperations {
     private final FileLocks locks;
     private final NamespaceWriter names;
     private final FileStates states;
+    private final Leases leases;
+    private final InodeAccess access;
     final MappedPages pages;
 
     LockOperations(FileLocks locks, VfsParts parts, WriteBacks writeBacks, KernelCache kernel) {
         this.locks = locks;
         this.names = parts.writer();
         this.states = parts.states();
+        this.leases = parts.leases();
+        this.access = parts.access();
         this.pages = new MappedPages(parts, writeBacks, kernel);
     }
 
@@ -54,6 +62,19 @@ final class LockOperations {
      */
     void onMappedPageLost(InodeId inode) {
         locks.events().markAllLost(inode);
+    }
+
+    /**
+     * Called when the kernel asks for the size before a read. Under an exclusive lock, this
+     * acquires the WRITE lease that the read will need, whose grant also has the attributes.
+     */
+    void beforeRead(Call call, InodeId inode) {
+        if (leases.mode(inode) == LeaseMode.NONE
+                && states.ifPresent(inode) instanceof FileState state
+                && state.needsWriteToRead()
+                && locks.isLockedExclusively(inode)) {
+            access.use(call, inode, LeaseMode.WRITE, false, LeaseOptions.JOINS_DIRECT).close();
+        }
     }
 
     /** Throws EIO when a lock of this handle is lost. */
