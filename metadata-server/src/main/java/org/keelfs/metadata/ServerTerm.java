@@ -176,7 +176,8 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         }
         try {
             // The committer's next sync must not wait for the calls that the last sync released.
-            timer.execute(() -> serial.execute(guarded));
+            // Their replies need an event loop anyway.
+            transport.loop().execute(() -> serial.execute(guarded));
         } catch (RejectedExecutionException e) {
             LOG.debug("A task is dropped: the term has ended");
         }

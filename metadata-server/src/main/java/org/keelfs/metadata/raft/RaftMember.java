@@ -23,6 +23,7 @@ import java.util.function.LongSupplier;
 import org.apache.ratis.conf.Parameters;
 import org.apache.ratis.protocol.ClientId;
 import org.apache.ratis.protocol.Message;
+import org.apache.ratis.protocol.RaftClientAsynchronousProtocol;
 import org.apache.ratis.protocol.RaftClientReply;
 import org.apache.ratis.protocol.RaftClientRequest;
 import org.apache.ratis.protocol.RaftGroup;
@@ -404,10 +405,12 @@ public final class RaftMember implements AutoCloseable {
                         .setMessage(Message.valueOf(bytes))
                         .setType(RaftClientRequest.writeRequestType())
                         .build();
+        // The server would pass the request to this division on another thread, and wait for that.
+        var own = (RaftClientAsynchronousProtocol) division;
         slowLeader.onSent();
         try {
             if (!TableMachine.counts(
-                    await(server.submitClientRequestAsync(request), ENTRY_MS).getMessage())) {
+                    await(own.submitClientRequestAsync(request), ENTRY_MS).getMessage())) {
                 throw new IOException("its term is over");
             }
         } finally {
