@@ -179,6 +179,11 @@ public final class BufferedFileData implements FileData, AutoCloseable {
     }
 
     @Override
+    public @Nullable Executor fetchMissed(InodeId inode, long offset, int bytes) {
+        return reader.fetchMissed(inode, offset, bytes);
+    }
+
+    @Override
     public CompletableFuture<?> fetchAhead(Map<InodeId, Long> sizes) {
         return reader.fetchAhead(sizes);
     }

@@ -1,7 +1,6 @@
 package org.keelfs.client.data;
 
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.client.data.RunSplitter.ChunkRun;
 import org.keelfs.client.quorum.OpenChunk;
@@ -19,9 +18,6 @@ final class FetchOp {
 
     /** Completes when the sectors are in the cache, or with the failure. */
     final CompletableFuture<@Nullable Void> done = new CompletableFuture<>();
-
-    /** The thread that sets this flag is the one that decrypts the reply. */
-    final AtomicBoolean claimed = new AtomicBoolean();
 
     /**
      * The sectors that were written or dropped since the fetch began, and for which the nodes'

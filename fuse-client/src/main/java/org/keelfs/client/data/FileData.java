@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.model.InodeId;
@@ -29,6 +30,13 @@ public interface FileData {
      * mayBlock} is false and some bytes are not in memory.
      */
     boolean read(InodeId inode, long offset, ByteBuffer target, boolean mayBlock);
+
+    /**
+     * Begins to fetch the bytes that a short read has missed. Never blocks.
+     *
+     * @return see {@link org.keelfs.client.api.WouldBlock#whenReady}; null for a long read
+     */
+    @Nullable Executor fetchMissed(InodeId inode, long offset, int bytes);
 
     /**
      * Copies all of {@code source} into the write buffer. Returns false and copies nothing if

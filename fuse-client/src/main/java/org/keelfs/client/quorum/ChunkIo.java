@@ -1,5 +1,6 @@
 package org.keelfs.client.quorum;
 
+import org.keelfs.rpc.EventLoops;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -386,6 +387,16 @@ public final class ChunkIo implements AutoCloseable {
      */
     public void together(Runnable begin) {
         NodeLink.together(begin);
+    }
+
+    /** Whether this thread is an event loop, and so must not wait. */
+    public static boolean isOnLoop() {
+        return EventLoops.isCurrent();
+    }
+
+    /** For work that follows a reply. See {@link EventLoops#currentOr}. */
+    public static Executor loopOr(Executor other) {
+        return EventLoops.currentOr(other);
     }
 
     /** A new timestamp in the chunk's epoch. No timestamp is returned twice. */

@@ -194,6 +194,7 @@ final class Requests {
     private final ConcurrentHashMap.KeySetView<Ticket, Boolean> signalled =
             ConcurrentHashMap.newKeySet();
 
+    final ParkedRequests parked = new ParkedRequests();
     final StaleRetries retries = new StaleRetries(SystemCall::of);
 
     private volatile long closeGivenUpNs = System.nanoTime() - CLOSE_NS;

@@ -4,6 +4,7 @@ import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotSame;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -13,7 +14,9 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import java.util.Random;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
@@ -463,6 +466,22 @@ class BufferedFileDataTest {
         read(0, 20_000);
         assertTrue(data.read(FILE, 0, target, false));
         assertTrue(data.write(FILE, 10, source, 20_000, false));
+    }
+
+    /** The thread that ends a fetch may be another reader's, which uses a lease. */
+    @Test
+    void aMissedReadGoesOnInNoThreadOfAReader() throws Exception {
+        byte[] bytes = random(1, 4096);
+        write(0, bytes, 0);
+        data.flush(FILE);
+        remount();
+        var whenReady = Objects.requireNonNull(data.fetchMissed(FILE, 0, bytes.length));
+        var target = ByteBuffer.allocate(bytes.length);
+        await("fetched").until(() -> data.read(FILE, 0, target, false));
+        assertArrayEquals(bytes, target.array());
+        var thread = new CompletableFuture<Thread>();
+        whenReady.execute(() -> thread.complete(Thread.currentThread()));
+        assertNotSame(Thread.currentThread(), thread.get());
     }
 
     @Test

@@ -138,7 +138,7 @@ final class ContainersTest {
                 how, top = sys.argv[1], os.fsencode(sys.argv[2])
                 def watch():
                     if how == "thread":
-                        assert ctypes.CDLL(None).unshare(0x200) == 0
+                        ctypes.CDLL(None).unshare(0x200) and os._exit(1)
                     os.chdir(top + b"/" + os.listdir(top)[0])
                     if how == "inside":
                         os.chroot(top)

@@ -11,6 +11,8 @@ import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
@@ -39,6 +41,8 @@ import org.keelfs.model.InodeId;
  * package {@code fuse.kernel}. Like that package, it first tries each request in non-blocking mode.
  */
 public final class FuseConnection {
+    private static final long PARKED_MS = 100;
+
     /** The kernel does not interrupt these requests when their process is killed. */
     private static final Set<String> UNINTERRUPTIBLE =
             Set.of("flush", "release", "releasedir", "writepage");
@@ -245,15 +249,27 @@ public final class FuseConnection {
                         });
     }
 
+    /** A read that misses the cache is tried once more, as by {@code ParkedRequests}. */
     private boolean tryAnswer(Server to, Request request) {
+        WouldBlock missed = attempt(to, request);
+        if (missed != null && missed.whenReady() instanceof Executor whenReady) {
+            var ready = new CompletableFuture<Boolean>();
+            whenReady.execute(() -> ready.complete(true));
+            return ready.completeOnTimeout(false, PARKED_MS, TimeUnit.MILLISECONDS).join()
+                    && attempt(to, request) == null;
+        }
+        return missed == null;
+    }
+
+    private @Nullable WouldBlock attempt(Server to, Request request) {
         try {
             answer(
                     to,
                     request,
                     () -> request.body.apply(to.files, new Call(caller, request.pid, 0, false)));
-            return true;
-        } catch (WouldBlock _) {
-            return false;
+            return null;
+        } catch (WouldBlock missed) {
+            return missed;
         }
     }
 
