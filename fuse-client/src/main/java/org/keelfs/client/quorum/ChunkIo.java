@@ -1,6 +1,5 @@
 package org.keelfs.client.quorum;
 
-import org.keelfs.rpc.EventLoops;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -39,6 +38,7 @@ import org.keelfs.register.StampRun;
 import org.keelfs.register.WholeChunk;
 import org.keelfs.register.WriteOutcome;
 import org.keelfs.register.WriteRound;
+import org.keelfs.rpc.EventLoops;
 import org.keelfs.wire.MessageLimits;
 
 /**

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
+import java.util.function.LongConsumer;
 import org.keelfs.buffer.BudgetExceededException;
 import org.keelfs.buffer.BufferPool;
 import org.keelfs.buffer.PayloadBuffer;
@@ -137,12 +138,18 @@ final class SectorFrame implements ReplicaEffects<Integer> {
                 > FrameCodec.FRAME_BYTES_MAX;
     }
 
-    /** Reads the data from the log and sends the reply. */
-    void complete(BufferPool pool, GroupCommit commit) {
+    /**
+     * Reads the data from the log and sends the reply.
+     *
+     * @param readNs receives the duration of each read
+     */
+    void complete(BufferPool pool, GroupCommit commit, LongConsumer readNs) {
         var memory = new ArrayList<PayloadBuffer>(reads.size());
         try {
             for (var plan : reads) {
+                long beganNs = System.nanoTime();
                 var fetched = plan.fetch(pool, index);
+                readNs.accept(System.nanoTime() - beganNs);
                 memory.add(fetched.memory());
                 answer(plan.operation(), new SectorOutcome.Replied(fetched.reply()));
             }
