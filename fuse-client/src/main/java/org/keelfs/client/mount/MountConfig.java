@@ -77,7 +77,7 @@ public record MountConfig(
                 String rack,
         @Setting(
                         doc =
-                                "Send a large write to one replica, which passes it on: auto (on a slow link), on or off",
+                                "Send a large write to one replica, which passes it on: auto (for streams and slow links), on or off",
                         value = "auto",
                         oneOf = {"auto", "on", "off"})
                 String relay,
