@@ -233,7 +233,7 @@ public final class MountQuotas {
                 ? Reservation.none()
                 : reservations.reserve(
                         call,
-                        anew -> reservations.find(call, inode, gained, anew).ofOwners(),
+                        anew -> reservations.ofOwners(call, inode, gained, anew),
                         Usage.of(now));
     }
 

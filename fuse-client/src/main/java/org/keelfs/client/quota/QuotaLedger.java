@@ -139,6 +139,12 @@ final class QuotaLedger {
         if (scope == null || isOld(scope.age, nowNs)) {
             return null;
         }
+        List<QuotaBalance> found = find(owners, nowNs);
+        return found == null ? null : new Found(scope, found);
+    }
+
+    /** Returns the cached quotas of these owners, or null if the server must be queried. */
+    synchronized @Nullable List<QuotaBalance> find(List<QuotaAccount> owners, long nowNs) {
         List<QuotaBalance> found = new ArrayList<>(0);
         for (QuotaAccount owner : owners) {
             Scope known = ofOwner.get(owner);
@@ -147,7 +153,7 @@ final class QuotaLedger {
             }
             found.addAll(known.reservations);
         }
-        return new Found(scope, found);
+        return found;
     }
 
     synchronized Question ask(InodeId inode, List<QuotaAccount> owners, long nowNs) {

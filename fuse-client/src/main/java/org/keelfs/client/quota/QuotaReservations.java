@@ -93,6 +93,15 @@ final class QuotaReservations {
         return found;
     }
 
+    /**
+     * Finds only the quotas of the owners. They do not depend on the inode, so one reply serves the
+     * chown of a whole tree.
+     */
+    List<QuotaBalance> ofOwners(Call call, InodeId inode, List<QuotaAccount> owners, boolean anew) {
+        List<QuotaBalance> known = anew ? null : ledger.find(owners, System.nanoTime());
+        return known != null ? known : find(call, inode, owners, anew).ofOwners();
+    }
+
     private Found learn(InodeId inode, List<QuotaAccount> owners) {
         QuotaLedger.Question question = ledger.ask(inode, owners, System.nanoTime());
         return ledger.onAnswer(question, session.volume().getId(), ask(inode, owners));

@@ -14,6 +14,7 @@ import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
+import org.keelfs.it.cluster.StoreDamage;
 import org.keelfs.it.cluster.Tags;
 
 /** Quotas as programs and administrators see them, on three mounts. */
@@ -143,6 +144,20 @@ final class QuotaTest {
                 cluster.admin("quota", "list")
                         .orThrow()
                         .matches("(?s).*main +group +1600 +0 B +- +2 +2\n.*"));
+    }
+
+    /** The answer about the new owner serves many files, and the quota still stops the last one. */
+    @Test
+    void aChownOfManyFilesAsksForTheQuotasOfTheOwnerOnce() {
+        quota("set --user 1003 --files 199");
+        run("many", "touch {1..200}; sync .");
+        String metric = "keelfs_rpc_calls_total{method=\"room\"";
+        double before = StoreDamage.metric(cluster, "mount2", metric);
+        run("many", "cd $B; chown 1003 {1..199}; refused chown 1003 200");
+        double calls = StoreDamage.metric(cluster, "mount2", metric) - before;
+        // An answer expires after 5 s, so a slow host asks several times.
+        assertTrue(calls > 0 && calls < 50, calls + " calls");
+        run("many", "is $(find . -user 1003 | wc -l) 199");
     }
 
     /** Holes count, so the mounts need not store a gigabyte. */
