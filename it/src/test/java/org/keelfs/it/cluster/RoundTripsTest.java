@@ -296,6 +296,18 @@ final class RoundTripsTest {
         cluster.shell("[ ! -e theirs ]", SHELL).orThrow();
     }
 
+    /** A batch brings no WRITE leases on directories, so each would be asked for in vain. */
+    @Test
+    void aChangeOfDirectoriesFetchesNoBatch() {
+        cluster.shell("mkdir -p folders/{100..199}", SHELL).orThrow();
+        var _ = callsForEach(2, "ls -l folders >/dev/null");
+        String listings = "keelfs_rpc_calls_total{method=\"read_directory\"";
+        double before = sum(listings, "mount2");
+        var _ = callsForEach(2, "chmod 700 folders/{100..199}");
+        double calls = sum(listings, "mount2") - before;
+        assertTrue(calls < 5, calls + " listings");
+    }
+
     /**
      * As a server with many logs does after du(1) on another host. One by one, each takes a call.
      */
