@@ -57,6 +57,13 @@ public final class OwnedSectors {
         }
     }
 
+    /** A clone has added {@code delta} sectors, which the server has counted already. */
+    public void onCloned(long delta) {
+        boolean wasPending = isPending;
+        add(delta, 0);
+        isPending = wasPending;
+    }
+
     /** The nodes have been asked, and hold this many sectors. */
     public void onCounted(long sectors) {
         set(sectors, 0);

@@ -379,7 +379,12 @@ final class CopyOperations {
         writeBacks.sendLocked(from);
         writeBacks.sendLocked(to);
         long endChunk = chunks.target + chunks.count;
-        long before = data.allocated(to.inode, chunks.target, endChunk);
+        // With a handle, the target may have a spare chunk, and counting gives that back.
+        boolean hasNoChunk =
+                chunks.range.targetHandle == Handles.NONE
+                        && target.size() == 0
+                        && target.trimBound() == 0;
+        long before = hasNoChunk ? 0 : data.allocated(to.inode, chunks.target, endChunk);
 
         var _ = to.owned(); // A suspension may have broken the lease during the waits above.
         var clone =
@@ -412,7 +417,7 @@ final class CopyOperations {
                 // them before the size grows, or a concurrent read would see zeros.
                 data.replaced(to.inode, chunks.target, endChunk);
             }
-            target.sectors.add(sectors - before, 0);
+            target.sectors.onCloned(sectors - before);
             target.onCloned(attributes, FileSize.chunkEnd(endChunk - 1, chunkBytes));
         }
         writeBacks.note(to.inode);
