@@ -5,6 +5,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.ForwardingFileSystem;
 import org.keelfs.fuse.kernel.KernelMount;
@@ -21,6 +22,8 @@ final class DeadlockedMount {
 
     public static void main(String[] args) throws IOException {
         var mount = KernelMount.prepare(Path.of(args[0]), MountOptions.of("memory", false));
+        // The test kills this process during the read, and the supervisor must be told before that.
+        var told = new CompletableFuture<Boolean>();
         mount.start(
                 new ForwardingFileSystem(new MemoryFileSystem(false, 1 << 20, 0)) {
                     @Override
@@ -31,13 +34,14 @@ final class DeadlockedMount {
                             long offset,
                             ByteBuffer target,
                             boolean intoPageCache) {
-                        boolean _ = mount.cache().invalidateData(inode, 0, 0);
+                        boolean _ = told.join() && mount.cache().invalidateData(inode, 0, 0);
                         return 0;
                     }
                 });
         String messages = System.getenv("KEELFS_SUPERVISOR").split(" ", -1)[2];
-        Path abort = mount.abortFile();
-        Files.writeString(Path.of("/proc/self/fd", messages), "abort " + abort + "\0");
+        String text = "abort " + mount.abortFile() + "\0mounted " + args[0] + "\0";
+        Files.writeString(Path.of("/proc/self/fd", messages), text);
+        told.complete(true);
         boolean _ = mount.awaitEnd(Duration.ofMinutes(5));
     }
 }
