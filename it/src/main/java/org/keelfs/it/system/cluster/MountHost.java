@@ -37,11 +37,14 @@ public final class MountHost implements ClusterMember {
     /** Only a part of the calls that wait is killed, so this many in a row are a bug. */
     private static final int PROBES_MAX = 1_000;
 
-    /** The log lines with which a mount reports a loss. */
+    /**
+     * The log lines with which a mount reports a loss. The bytes wait in the spool if a quota keeps
+     * them out of lost+found.
+     */
     private static final Pattern LOSS =
             Pattern.compile(
                     "Conflict at .*|Job .. is stopped.*|.*file locks are lost.*|.* lost with the session"
-                            + "|\\{}: \\{}|The unsynced bytes of .. cannot be kept.*");
+                            + "|\\{}: \\{}|The unsynced bytes of .. (cannot be kept|wait in).*");
 
     /** A mount learns of its suspension with its next renewal, which is due every 2 s. */
     private static final long NOTICE_NS = 3 * S;
