@@ -92,9 +92,8 @@ public final class OpenFileSizes {
             boolean isDirect = leases.holds(open.inode, LeaseMode.DIRECT);
             BooleanSupplier isUnchanged =
                     leases.watch(open.inode, isDirect ? LeaseMode.DIRECT : LeaseMode.READ);
-            if (kernel.refreshAttributes(open.inode, open.opener)) {
-                state.inKernel.onSizeRefreshed(isUnchanged);
-            }
+            state.inKernel.refreshSize(
+                    isUnchanged, () -> kernel.refreshAttributes(open.inode, open.opener));
         }
     }
 }

@@ -118,12 +118,16 @@ public final class KernelAttributes {
     }
 
     /**
-     * The kernel has accepted the size, without a call that needed it.
+     * Makes the kernel accept the attributes, without a call that needs them.
      *
      * @param isUnchanged tells later whether no other mount can have changed the file since
+     * @param refresh returns whether the kernel has accepted them
      */
-    public void onSizeRefreshed(BooleanSupplier isUnchanged) {
-        isUnchangedSinceRefresh = isUnchanged;
+    public void refreshSize(BooleanSupplier isUnchanged, BooleanSupplier refresh) {
+        KernelView before = view.get();
+        if (refresh.getAsBoolean()) {
+            isUnchangedSinceRefresh = () -> before.equals(view.get()) && isUnchanged.getAsBoolean();
+        }
     }
 
     /** A write through the page cache is about to extend the file to this size. */

@@ -1,15 +1,15 @@
 package org.keelfs.client.kernel;
 
+import java.util.OptionalLong;
 import java.util.function.BooleanSupplier;
-import java.util.function.Supplier;
 
 /**
  * Keeps the kernel from dropping all pages of a file after each write. A write makes the kernel ask
- * for the attributes before its next read, and a new modification time in the reply makes it drop
- * the pages (FUSE_AUTO_INVAL_DATA). That protects against other mounts, but is needless after a
- * write that went through those very pages. The reply therefore repeats the time that the kernel
- * already has, and must not be cached, so that stat(2) still asks and gets the true time.
- * Thread-safe.
+ * for the attributes before its next read, and a new modification time in any reply but that to
+ * SETATTR makes it drop the pages (FUSE_AUTO_INVAL_DATA). That protects against other mounts, but
+ * is needless after a write that went through those very pages. The reply therefore repeats the
+ * time that the kernel already has, and must not be cached, so that stat(2) still asks and gets the
+ * true time. Thread-safe.
  */
 public final class KernelMtime {
     /**
@@ -38,22 +38,30 @@ public final class KernelMtime {
     }
 
     /**
-     * Returns the modification time for a reply to GETATTR. If it differs from the true time, the
-     * kernel must not cache the reply.
+     * Records that the kernel gets the true time.
      *
-     * @param forSize whether the kernel asks before a read or a seek, which show no times
-     * @param watchLease returns a test of whether the mount has held the file's lease since
+     * @param isUnchanged tells later whether no other mount can have changed the file since
      */
-    public synchronized long forReply(
-            long trueNs, boolean forSize, Supplier<BooleanSupplier> watchLease) {
-        if (forSize && trueNs == writtenNs && isUnchanged.getAsBoolean() && replies < REPLIES_MAX) {
-            replies++;
-            return toldNs;
-        }
+    public synchronized void onTold(long trueNs, BooleanSupplier isUnchanged) {
         toldNs = trueNs;
         writtenNs = trueNs;
         replies = 0;
-        isUnchanged = watchLease.get();
-        return trueNs;
+        this.isUnchanged = isUnchanged;
+    }
+
+    /** Returns the kernel's time, or empty if it is unknown or another mount may have written. */
+    public synchronized OptionalLong told() {
+        return isUnchanged.getAsBoolean() ? OptionalLong.of(toldNs) : OptionalLong.empty();
+    }
+
+    /**
+     * Returns the time to repeat before a read or a seek, which show no times, or empty if the
+     * kernel should get the true time.
+     *
+     * @param mayCache whether the kernel could cache a reply with the true time
+     */
+    public synchronized OptionalLong forRead(long trueNs, boolean mayCache) {
+        boolean repeats = trueNs == writtenNs && (!mayCache || replies++ < REPLIES_MAX);
+        return repeats ? told() : OptionalLong.empty();
     }
 }

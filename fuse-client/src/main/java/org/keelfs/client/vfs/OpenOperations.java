@@ -198,6 +198,10 @@ final class OpenOperations {
         boolean contended =
                 leases.isContended(state.inode) || leases.holds(state.inode, LeaseMode.DIRECT);
         boolean dropsPages = leases.mayHaveOlderPages(state.inode) && !state.handles.isOpen();
+        boolean mayBeMapped = state.pages.mayBeDirty();
+        if (!state.handles.isOpen() && state.inKernel.mtime.told().isEmpty()) {
+            state.inKernel.mtime.onTold(attributes.mtimeNs(), leases.watch(state.inode));
+        }
         Opened opened = addHandle(call, state, flags, contended);
         if (dropsPages) {
             return opened.withoutCache();
@@ -207,8 +211,11 @@ final class OpenOperations {
         if (!reads || !accessTimes.isDue(attributes, flags)) {
             return opened;
         }
-        if (state.inKernel.isGrowingBesideReaders() || (opened.directIo() && opened.keepCache())) {
-            // Dropping the pages now could give a reader zeros, so the open counts as the access.
+        if (mayBeMapped
+                || state.inKernel.isGrowingBesideReaders()
+                || (opened.directIo() && opened.keepCache())) {
+            // Dropping the pages now could give a reader zeros, or lose a direct read into them, so
+            // the open counts as the access.
             accessTimes.onRead(call, state.inode, opened.handle());
             return opened;
         }
@@ -243,6 +250,9 @@ final class OpenOperations {
                         && state.inKernel.isGrowing()
                         && kernel.mapsDirectHandles();
         boolean cached = !direct && !follows && !noCache;
+        // A direct read into a shared mapping is lost if its page is dropped.
+        boolean mayBeMapped = state.pages.mayExist() && state.pages.mayBeDirty();
+        boolean keepsPages = !direct || (mayBeMapped && !contended && !state.errors.barsReads());
         if (!state.handles.isOpen()) {
             state.inKernel.onFirstOpen(contended ? () -> false : leases.watch(state.inode));
         }
@@ -251,7 +261,7 @@ final class OpenOperations {
                 new FileHandle(state.inode, call.job(), flags, cached, state.errors.toldBefore());
         handle.opener = call.pid();
         state.onOpen(handle);
-        return new Opened(handles.add(handle), !direct, direct || follows, direct);
+        return new Opened(handles.add(handle), keepsPages, direct || follows, direct);
     }
 
     /**

@@ -98,6 +98,7 @@ final class SpaceOperations {
                 OwnedFile file = state.owned();
                 long end = offset + length;
                 long oldSize = file.size();
+                long oldMtimeNs = file.mtimeNs();
                 requireSpace(oldSize, zeroes, keepSize, offset, end);
                 files.extendIfLarge(call, state, keepSize ? 0 : end, reservation);
                 if (zeroes && offset < oldSize) {
@@ -109,6 +110,8 @@ final class SpaceOperations {
                 }
                 files.checkStillOwned(state, file);
                 file.onWrite(keepSize ? 0 : end, clock.wallNs(), call.mustKillSuidGid());
+                // The kernel itself drops the pages that become zeros.
+                state.inKernel.mtime.onCachedWrite(oldMtimeNs, file.mtimeNs());
                 reservation.use();
             }
         }

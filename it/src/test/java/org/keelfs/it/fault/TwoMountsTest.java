@@ -283,6 +283,38 @@ final class TwoMountsTest {
         assertEquals("pages kept: True\n644 86016\n11 600\n", shell(script).orThrow());
     }
 
+    /**
+     * A direct read into a mapped page is lost if the kernel drops that page meanwhile. The test
+     * looks at the pages, because that race is not certain.
+     */
+    @Test
+    void aMappedFileKeepsItsPagesWhileItsHostUsesIt() {
+        String script =
+                """
+                mkdir $A/mapped; cd $A/mapped
+                python3 - $B/mapped/f <<'END'
+                import mmap, os, re, subprocess, sys, time
+                f = os.open("f", os.O_RDWR | os.O_CREAT)
+                os.ftruncate(f, 65536)
+                mapped = mmap.mmap(f, 65536)
+                def kept():
+                    return re.search(r"(?s)mapped/f\\n.*?Rss: +([0-9]+)", open("/proc/self/smaps").read())[1]
+                for change in (mapped.flush, lambda: os.pwrite(f, b"y", 0), lambda: os.posix_fallocate(f, 0, 9)):
+                    for use in ("stat f", "ls -l", "head -c1 f", "ln f g; rm g", ": >> f", "chmod 640 f; cat f"):
+                        mapped[:] = b"x" * 65536
+                        before = time.time_ns()
+                        change()
+                        subprocess.check_output(use, shell=True)
+                        if os.stat("f").st_mtime_ns < before or kept() != "64":
+                            print(use, os.stat("f").st_mtime_ns - before, kept())
+                with open(sys.argv[1], "r+b") as there:
+                    there.write(b"new")
+                print(os.pread(f, 4, 0), mapped[:4])
+                END
+                """;
+        assertEquals("b'newx' b'newx'\n", shell(script).orThrow());
+    }
+
     /** The kernel discards all replies to GETATTR while a cached write extends the file. */
     @Test
     void aBusyAppenderHidesNeitherAnotherMountsDataNorItsChmod() {
