@@ -34,7 +34,11 @@ public record InodePool(long next, long end, long spare, long spareEnd) {
         if (next < end) {
             return next;
         }
-        return spare < spareEnd ? spare : 0;
+        return hasSpare() ? spare : 0;
+    }
+
+    public boolean hasSpare() {
+        return spare < spareEnd;
     }
 
     public boolean contains(long number) {
@@ -51,7 +55,7 @@ public record InodePool(long next, long end, long spare, long spareEnd) {
 
     /** Returns the pool with a spare range, allocating one if it has none. */
     public InodePool refilled(NamespaceTables tables) {
-        if (spare < spareEnd) {
+        if (hasSpare()) {
             return this;
         }
         long last = tables.counter(Counter.INODE);
@@ -86,6 +90,6 @@ public record InodePool(long next, long end, long spare, long spareEnd) {
         if (next == end) {
             return new InodePool(spare, spareEnd, from, to);
         }
-        return spare < spareEnd ? this : new InodePool(next, end, from, to);
+        return hasSpare() ? this : new InodePool(next, end, from, to);
     }
 }

@@ -430,6 +430,11 @@ public final class BufferedFileData implements FileData, AutoCloseable {
     }
 
     @Override
+    public Runnable withholdSpareChunk(InodeId inode) {
+        return io.spares().withhold(inode);
+    }
+
+    @Override
     public void markDeleted(InodeId inode) {
         FilePages file = files.get(inode);
         if (file != null) {

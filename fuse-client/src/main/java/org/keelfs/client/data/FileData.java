@@ -228,6 +228,14 @@ public interface FileData {
     void resume(InodeId inode, long version, long certainSince);
 
     /**
+     * Keeps a file that the server is about to create from using a chunk that was allocated in
+     * advance. Never blocks.
+     *
+     * @return to be run if the file's lease arrives with its creation
+     */
+    Runnable withholdSpareChunk(InodeId inode);
+
+    /**
      * Records that the file no longer exists. Call this before {@link #abandon}, so that a flush in
      * progress does not report the dropped bytes as lost. Never blocks.
      */

@@ -151,7 +151,7 @@ final class DirectBatch implements BatchSource {
 
     @Override
     public void addTo(SubmitRequest.Builder request) {
-        request.addAllCommands(commands);
+        request.addAllCommands(commands).setUndecided(true);
         for (int i = 0; i < breaks.size(); i++) {
             Command command = commands.get(i);
             boolean isOfJob =

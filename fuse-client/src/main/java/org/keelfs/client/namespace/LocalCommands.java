@@ -101,6 +101,20 @@ final class LocalCommands {
         return session.pool().first();
     }
 
+    /**
+     * Uses up a number for an inode that the server is asked to create. Returns 0 in the pool's
+     * last range, because the server refills the pool only when such a request succeeds.
+     */
+    long drawInode() {
+        if (!session.pool().hasSpare()) {
+            return 0;
+        }
+        long number = nextInode();
+        session = session.withPool(session.pool().after(number));
+        recordPool();
+        return number;
+    }
+
     private IssuedCommand numbered(IssuedCommand issued) {
         return issued.command() instanceof CreateCommand create && create.inode() == 0
                 ? new IssuedCommand(issued.caller(), issued.timeNs(), create.withInode(nextInode()))

@@ -254,6 +254,17 @@ public final class NamespaceWriter {
                 .toList();
     }
 
+    /**
+     * Returns the next of {@link #nextInodes} for a create that the server decides, or 0. The
+     * queued creates with lower numbers reach the server before any command that is submitted
+     * afterwards.
+     */
+    public synchronized long drawInode() {
+        LocalCommands l = localOfSession();
+        l.learnPool(session.inodePool());
+        return enabled ? l.drawInode() : 0;
+    }
+
     /** Returns whether the queue has capacity for another command. Never waits. */
     public synchronized boolean hasCapacity() {
         return !queue.isFull();

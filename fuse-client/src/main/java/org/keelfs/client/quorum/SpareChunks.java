@@ -8,6 +8,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -72,13 +73,15 @@ public final class SpareChunks {
      *
      * @param yields the value of {@link OpenChunk.Shared#yields} before the request
      * @param layout never completes exceptionally; a failure is a layout with an errno
+     * @param isWithheld see {@link #withhold}
      */
     record Spare(
             InodeId inode,
             ByteString key,
             long yields,
             long askedNs,
-            CompletableFuture<Layout> layout) {}
+            CompletableFuture<Layout> layout,
+            AtomicBoolean isWithheld) {}
 
     private final LayoutSource layouts;
     private final AtomicLong yields;
@@ -139,7 +142,8 @@ public final class SpareChunks {
                             ByteString.copyFrom(newKey.get()),
                             yields.get(),
                             nowNs,
-                            new CompletableFuture<>());
+                            new CompletableFuture<>(),
+                            new AtomicBoolean());
             if (spares.putIfAbsent(number, spare) == null) {
                 asked.add(spare);
             }
@@ -177,6 +181,20 @@ public final class SpareChunks {
     }
 
     /**
+     * Keeps a file that the server is about to create from using its spare chunk, because another
+     * mount may get the file's lease first.
+     *
+     * @return to be run if the lease arrives with the new file
+     */
+    public synchronized Runnable withhold(InodeId inode) {
+        if (!(spares.get(inode) instanceof Spare spare)) {
+            return () -> {};
+        }
+        spare.isWithheld.set(true);
+        return () -> spare.isWithheld.set(false);
+    }
+
+    /**
      * Takes the spare chunk of a file whose first chunk is being opened.
      *
      * @param creates whether the caller writes. For any other use the chunk must appear absent
@@ -191,9 +209,10 @@ public final class SpareChunks {
         if (spare == null) {
             return null;
         }
+        boolean isUsable = creates && !spare.isWithheld.get();
         return spare.layout.thenCompose(
                 layout -> {
-                    if (creates && layout.getErrno() == 0 && spare.yields == yields.get()) {
+                    if (isUsable && layout.getErrno() == 0 && spare.yields == yields.get()) {
                         return CompletableFuture.completedFuture(Optional.of(spare));
                     }
                     // The other spare chunks are probably unusable too.

@@ -76,6 +76,7 @@ final class NamespaceOperations {
     private final CoveredNames covered;
     private final KernelCache kernel;
     private final ClosedFiles closed;
+    private final NumberedCreates numbered;
 
     NamespaceOperations(
             VfsParts parts,
@@ -87,6 +88,7 @@ final class NamespaceOperations {
             DirectoryDelegation delegation,
             KernelCache kernel) {
         this.closed = parts.closed();
+        this.numbered = new NumberedCreates(parts);
         this.covered = parts.writer().names();
         this.kernel = kernel;
         this.leases = parts.leases();
@@ -334,20 +336,10 @@ final class NamespaceOperations {
                 (mode & ~0xFFF) == FileType.DIRECTORY.modeBits()
                         ? call.job().canBeStopped() && writer.isEnabled()
                         : !writer.reliesOnClose();
-        IssuedCommand command =
-                writer.issue(
-                        call.caller(),
-                        new CreateCommand(
-                                parent,
-                                name,
-                                mode,
-                                call.umask(),
-                                rdev,
-                                link,
-                                false,
-                                true,
-                                0,
-                                builds));
+        var create =
+                new CreateCommand(
+                        parent, name, mode, call.umask(), rdev, link, false, true, 0, builds);
+        IssuedCommand command = writer.issue(call.caller(), create);
         try (CoveredNames.PendingChange entry = covered.beginChange(command.command())) {
             CommandOutcome local = null;
             if (isForWriting
@@ -356,20 +348,34 @@ final class NamespaceOperations {
                 closed.beforeQueueing(call, null);
                 local = writer.tryLocal(call.job(), List.of(command), use);
             }
-            return local != null
-                    ? own(local.inodeOrThrow())
-                    : createAtServer(call, command, entry, target, use);
+            if (local != null) {
+                return own(local.inodeOrThrow());
+            }
+            call.beforeWait(WaitRank.OTHER_MOUNT);
+            closed.beforeCommit(call, null);
+            NumberedCreates.Submission submission =
+                    (sent, onLeased) ->
+                            createAtServer(
+                                    call,
+                                    new IssuedCommand(command.caller(), command.timeNs(), sent),
+                                    target,
+                                    use,
+                                    inode -> {
+                                        entry.onCreated(inode);
+                                        onLeased.run();
+                                    });
+            return isForWriting
+                    ? numbered.create(create, submission)
+                    : submission.submit(create, () -> {});
         }
     }
 
     private Attributes createAtServer(
             Call call,
             IssuedCommand command,
-            CoveredNames.PendingChange entry,
             byte @Nullable [] target,
-            AwaitedUse use) {
-        call.beforeWait(WaitRank.OTHER_MOUNT);
-        closed.beforeCommit(call, null);
+            AwaitedUse use,
+            Consumer<InodeId> onLeased) {
         InodeId parent = command.command().changedEntries().getFirst().directory();
         Name name = command.command().changedEntries().getFirst().name();
         Map<Name, byte[]> xattrs = xattrsOfNew(parent);
@@ -385,7 +391,7 @@ final class NamespaceOperations {
                                             xattrs,
                                             target,
                                             use,
-                                            entry::onCreated));
+                                            onLeased));
             Attributes attributes = done.inodeOrThrow();
             cache.sawAt(attributes.inode(), parent, name);
             change.put(

@@ -134,6 +134,16 @@ final class SpareChunksTest {
     }
 
     @Test
+    void aFileThatTheServerCreatesGetsItsChunkOnlyWithItsLease() {
+        int _ = store(50);
+        spares.withhold(new InodeId(server.next)).run();
+        assertEquals(1, store(1));
+        var _ = spares.withhold(new InodeId(server.next));
+        assertEquals(0, store(1));
+        assertEquals(Set.of(), server.unusedChunks);
+    }
+
+    @Test
     void slowOrScatteredFilesGetNone() {
         for (int i = 0; i < 100; i++) {
             nowNs += SpareChunks.LIFE_NS;

@@ -107,19 +107,20 @@ final class CallCountsTest {
         run("mkdir queue; ls $B/queue; sleep 1");
         var calls = trace("A B", "put(qq($A/queue/$_)); get(qq($B/queue/$_))");
         assertAtMost(calls, "A fuse", "LOOKUP GETATTR CREATE WRITE FLUSH RELEASE");
-        assertAtMost(calls, "A rpc", "SUBMIT LAYOUT SECTORS SECTORS SECTORS SUBMIT RETURN_LEASE");
+        assertAtMost(calls, "A rpc", "SUBMIT SECTORS SECTORS SECTORS SUBMIT RETURN_LEASE");
         assertAtMost(calls, "B fuse", "GETATTR LOOKUP OPEN READ FLUSH RELEASE");
         // A replica that answers too late for the hand-over costs a seal.
         calls.merge("B rpc SECTORS", -6 * calls.getOrDefault("B rpc SEALED", 0.0), Double::sum);
         assertAtMost(calls, "B rpc", "RETURN_LEASE GET_INODE LOOKUP SECTORS");
     }
 
-    /** So the layout is not among the calls for which the reader waits. No recall comes here. */
+    /** So the data is not among the calls for which the reader waits. No recall comes here. */
     @Test
-    void aNewFileInAWatchedDirectoryIsStoredAtItsClose() {
+    void aNewFileInAWatchedDirectoryIsStoredAtItsCloseInASpareChunk() {
         run("mkdir watched");
         var calls = trace("A", "put(qq($A/watched/$_)); stat(qq($B/watched/none))");
-        assertTrue(calls.getOrDefault("A rpc LAYOUT", 0.0) > 1 - OTHERS, calls.toString());
+        assertTrue(calls.getOrDefault("A rpc SECTORS", 0.0) > 3 * (1 - OTHERS), calls.toString());
+        assertTrue(calls.getOrDefault("A rpc LAYOUT", 0.0) < OTHERS, calls.toString());
     }
 
     @Test

@@ -655,15 +655,15 @@ public final class SubmitService {
     }
 
     /**
-     * Adds a WRITE lease to the result of a create. A session that chose the inode number itself
-     * has been using the inode since, so it always gets the lease, regardless of limits. This also
-     * applies during the grace period, because a mount does not reclaim a lease whose grant it has
-     * not seen.
+     * Adds a WRITE lease to the result of a create. A session that has queued the create has been
+     * using the inode since, so it always gets the lease, regardless of limits. This also applies
+     * during the grace period, because a mount does not reclaim a lease whose grant it has not
+     * seen.
      */
     private CommandResult withLease(Batch batch, Command command, CommandResult result) {
         InodeId id = new InodeId(result.getInode().getInode());
         SessionId session = batch.session.id();
-        boolean made = command.getCreate().getInode() != 0;
+        boolean made = command.getCreate().getInode() != 0 && !batch.request.getUndecided();
         // A retried command gets its recorded reply, and the file may have changed or gone since.
         InodeRow row = made ? null : log.read(tables -> tables.inode(id));
         if (!made

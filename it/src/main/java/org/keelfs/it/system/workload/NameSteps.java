@@ -28,6 +28,9 @@ import org.keelfs.model.Name;
 
 /** Random calls by path, which check and update the slots of the {@link VolumeModel}. */
 final class NameSteps {
+    /** Now and then so many files are saved in a row that the mount allocates spare chunks. */
+    private static final int SAVE_RUN = 24;
+
     /** The errors that a call by path can get when it races with a change by another process. */
     private static final Set<Errno> OF_RACES =
             Set.of(Errno.ENOENT, Errno.EEXIST, Errno.ESTALE, Errno.ENOTEMPTY);
@@ -209,6 +212,12 @@ final class NameSteps {
     }
 
     void save() {
+        for (int left = random.nextInt(SAVE_RUN) == 0 ? SAVE_RUN : 1; left > 0; left--) {
+            saveOne();
+        }
+    }
+
+    private void saveOne() {
         Slot slot = any(volume.slots);
         Name temporary = Name.of("new" + random.nextLong(Long.MAX_VALUE));
         Descriptor written =
