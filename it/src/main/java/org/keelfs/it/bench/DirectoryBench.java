@@ -25,9 +25,9 @@ import java.util.stream.Stream;
  *
  * <p>Every workload runs on each directory in turn, round after round, so that noise of the host
  * affects all of them. The table has medians and their ratio to the first directory. Higher is
- * better; "wrong" stands for old bytes, lost lines or an error. "Cold" is the first round of the
- * warm-up. Each directory whose label starts with "old" adds a column that compares the first
- * directory with it, round by round.
+ * better; "wrong" stands for old bytes, lost lines or an error. The "first round" is that of the
+ * first directory's warm-up. Each directory whose label starts with "old" adds a column that
+ * compares the first directory with it, round by round.
  */
 public final class DirectoryBench {
     private static final String OLD = "old";
@@ -101,7 +101,7 @@ public final class DirectoryBench {
 
     private static void printCpuTimes(Map<BenchLine, BenchRounds> results, List<String> labels) {
         String title =
-                "\nCPU time of the daemons for each file, MiB or operation; lower is better\n";
+                "\nCPU time of servers and mounts for each file, MiB or operation; lower is better\n";
         for (var result : results.entrySet()) {
             var times = new BenchRounds(Map.of(), result.getValue().cpuUs());
             if (times.medians().values().stream().anyMatch(Double::isFinite)) {
@@ -118,7 +118,7 @@ public final class DirectoryBench {
     static String head(List<String> labels) {
         var head = new StringBuilder(String.format("%-36s %-7s", "workload", "unit"));
         labels.forEach(label -> head.append(String.format(" %18s", label)));
-        head.append(String.format(" %14s", labels.getFirst() + ", cold"));
+        head.append(String.format(" %14s", "first round"));
         for (String old : oldLabels(labels)) {
             head.append(String.format("  %-22s", labels.getFirst() + "/" + old));
         }
