@@ -268,8 +268,7 @@ public final class Rpcs {
                     "ACQUIRE_LEASE",
                     AcquireLeaseRequest.class,
                     AcquireLeaseReply.class,
-                    toMetadataServer(CLIENT, PERSON),
-                    ROUTINE);
+                    toMetadataServer(CLIENT, PERSON));
 
     /** Acquires the leases on several inodes in one round trip. */
     public static final Rpc<AcquireLeasesRequest, AcquireLeasesReply> ACQUIRE_LEASES =

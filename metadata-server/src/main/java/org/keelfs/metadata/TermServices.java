@@ -238,7 +238,7 @@ final class TermServices {
         var terms = terms(settings);
         var opens =
                 new SessionService(context, sessions, terms, ends, leases, layouts, disk, nodes);
-        var reads = new ReadService(context, leases, neighbours, gate, layouts);
+        var reads = new ReadService(context, leases, neighbours, gate, layouts, marks);
         var resumes = new ResumeService(context, gate, opens, leases, locks);
         var mounts =
                 new MountService(

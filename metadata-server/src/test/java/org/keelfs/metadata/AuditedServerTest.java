@@ -13,6 +13,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.function.BiConsumer;
 import java.util.stream.Stream;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -98,6 +99,19 @@ class AuditedServerTest {
         for (String line : wanted) {
             assertEquals(1, Collections.frequency(lines, line), line + " in " + lines);
         }
+    }
+
+    @Test
+    void aLayoutThatComesWithALeaseIsAWrite() throws Exception {
+        server.registerNodes(3);
+        var a = server.mount("a");
+        long file = a.create(a.root, "f").getInode().getInode();
+        var written = a.layout(file, 0, true, 0);
+        var grant = server.mount("b").acquireWithLayout(file);
+        a.handOver(written);
+        assertTrue(grant.get().hasLayout());
+        Awaitility.await()
+                .until(() -> lines("b").stream().anyMatch(line -> line.contains(" write ")));
     }
 
     private List<String> findings() throws IOException {

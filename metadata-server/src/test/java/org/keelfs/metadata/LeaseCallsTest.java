@@ -74,6 +74,30 @@ final class LeaseCallsTest {
         assertEquals(0, looking.get(5, TimeUnit.SECONDS).getErrno());
     }
 
+    /** C waits behind B, so the server recalls B's lease in the task that grants it. */
+    @Test
+    void aGrantWithALayoutPrecedesItsRecall() throws Exception {
+        server.registerNodes(3);
+        var b = server.mount("b");
+        var c = server.mount("c");
+        long file = a.create(a.root, "f").getInode().getInode();
+        Layout written = a.layout(file, 0, true, 0);
+        var second = b.acquireWithLayout(file);
+        b.renew(false);
+        var third = c.acquireWithLayout(file);
+        c.renew(false);
+        a.handOver(written);
+
+        Recall recall = b.recalled();
+        assertTrue(second.isDone());
+        assertEquals(recall.getGeneration(), second.get().getLease().getGeneration());
+        assertEquals(written.getEpoch(), second.get().getLayout().getEpoch());
+        assertTrue(second.get().getLayout().getWritable());
+
+        b.giveBack(recall);
+        assertFalse(third.get(5, TimeUnit.SECONDS).hasLayout(), "B has handed nothing over");
+    }
+
     @Test
     void aRestartKeepsWhatWasAnsweredAndLetsLeasesBeReclaimed() throws Exception {
         server.registerNodes(3);

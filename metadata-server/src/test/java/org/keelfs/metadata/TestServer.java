@@ -407,6 +407,20 @@ final class TestServer implements AutoCloseable {
                     Rpcs.ACQUIRE_LEASE, acquireRequest(inode, mode), AcquireLeaseReply.parser());
         }
 
+        CompletableFuture<AcquireLeaseReply> acquireWithLayout(long inode) {
+            return askAsync(
+                    Rpcs.ACQUIRE_LEASE,
+                    acquireRequest(inode, LeaseMode.WRITE).toBuilder().setLayout(true).build(),
+                    AcquireLeaseReply.parser());
+        }
+
+        /** Returns the next recalled lease, and lets the next writer continue in this epoch. */
+        void handOver(Layout written) throws InterruptedException {
+            var whole = HandOver.newBuilder().setChunk(written.getChunk()).setCounter(1);
+            whole.getHintBuilder().setSealed(written.getEpoch());
+            giveBack(recalled(), whole.build());
+        }
+
         /** Learns the incarnation of a restarted server. */
         void reconnect() {
             incarnation =

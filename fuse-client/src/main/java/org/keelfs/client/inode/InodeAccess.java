@@ -86,7 +86,12 @@ public final class InodeAccess {
         LeaseUse held = leases.tryUse(inode, needed(inode, least), kernelIo, options);
         return held != null
                 ? new InodeUse(inode, held, reader)
-                : acquire(call, inode, least, () -> kernelIo, options);
+                : acquire(
+                        call,
+                        inode,
+                        least,
+                        () -> kernelIo,
+                        reader.withLayoutIfLocked(inode, options));
     }
 
     /**

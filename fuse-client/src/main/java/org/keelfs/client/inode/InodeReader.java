@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
@@ -16,6 +17,7 @@ import org.keelfs.client.cache.CachedInode;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.data.FileData;
 import org.keelfs.client.kernel.KernelNames;
+import org.keelfs.client.lease.LeaseOptions;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.client.meta.NamespaceClient;
 import org.keelfs.client.namespace.NamespaceWriter;
@@ -49,7 +51,11 @@ public final class InodeReader {
     private final NamespaceClient namespace;
     private final KernelNames kernelNames;
     private final SharedInodes shared;
+    private final Predicate<InodeId> isLocked;
 
+    /**
+     * @param isLocked whether an application has an exclusive file lock on an inode. Must not wait
+     */
     public InodeReader(
             Leases leases,
             NamespaceWriter writer,
@@ -57,7 +63,9 @@ public final class InodeReader {
             FileData data,
             FileStates states,
             NamespaceClient namespace,
-            KernelNames kernelNames) {
+            KernelNames kernelNames,
+            Predicate<InodeId> isLocked) {
+        this.isLocked = isLocked;
         this.leases = leases;
         this.writer = writer;
         this.cache = cache;
@@ -362,6 +370,11 @@ public final class InodeReader {
                         reply.getXattrsComplete(),
                         reply.getSymlinkTarget());
         keepSettled(reply.getLease(), fetched);
+    }
+
+    /** Asks for a layout too if the file is locked, because its contents will then be used. */
+    LeaseOptions withLayoutIfLocked(InodeId inode, LeaseOptions options) {
+        return isLocked.test(inode) ? options.withLayout() : options;
     }
 
     /** Caches the inode that came with a lease that the mount now holds. Runs on the event loop. */

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Deadlines;
@@ -19,6 +20,7 @@ import org.keelfs.wire.proto.MetadataProto.AcquireLeaseReply;
 import org.keelfs.wire.proto.MetadataProto.AcquireLeaseRequest;
 import org.keelfs.wire.proto.MetadataProto.AcquireLeasesReply;
 import org.keelfs.wire.proto.MetadataProto.AcquireLeasesRequest;
+import org.keelfs.wire.proto.MetadataProto.Layout;
 import org.keelfs.wire.proto.MetadataProto.LeaseGrant;
 
 /**
@@ -44,11 +46,22 @@ public final class Leases {
     private final MetadataSession session;
     private final Deadlines deadlines;
     private volatile boolean hasUnknownPages;
+    private volatile Function<InodeId, Consumer<Layout>> expectLayout = _ -> _ -> {};
 
     public Leases(MetadataSession session, long operationTimeoutMs) {
         this.session = session;
         this.entries = new LeaseEntries(session.record());
         this.deadlines = new Deadlines(operationTimeoutMs, session.deadlines().progress());
+    }
+
+    /**
+     * Connects the data path, which takes the layouts that come with grants of WRITE.
+     *
+     * @param expect is called before each request. Its result runs on the event loop, before the
+     *     first use of the lease
+     */
+    public void connect(Function<InodeId, Consumer<Layout>> expect) {
+        expectLayout = expect;
     }
 
     /** Returns the deadlines after which an operation fails with EIO. */
@@ -308,6 +321,7 @@ public final class Leases {
             if (deadlines.isOver(deadlineNs)) {
                 throw new FsException(Errno.EIO, inode + ": no lease within the deadline");
             }
+            Consumer<Layout> open = expectLayout.apply(inode);
             AcquireLeaseReply answer =
                     session.call(
                             Rpcs.ACQUIRE_LEASE,
@@ -320,8 +334,11 @@ public final class Leases {
                                             .setAddsNoNames(options.addsNoNames())
                                             .setAcceptsDirect(options.acceptsDirect())
                                             .setDirectWriteEnd(options.directWriteEnd())
+                                            .setLayout(
+                                                    options.wantsLayout()
+                                                            && mode(inode) == LeaseMode.NONE)
                                             .build(),
-                            reply -> onAcquired(reply, needed.get(), options, learn, use));
+                            reply -> onAcquired(reply, needed.get(), options, learn, open, use));
             if (answer.getErrno() != 0) {
                 throw refusal(inode, Errno.of(answer.getErrno()));
             }
@@ -399,13 +416,19 @@ public final class Leases {
             LeaseMode needed,
             LeaseOptions options,
             Consumer<AcquireLeaseReply> learn,
+            Consumer<Layout> open,
             AwaitedUse use) {
         LeaseMode granted = WireModes.fromWire(reply.getLease().getMode());
         if (granted.covers(needed) || (granted == LeaseMode.DIRECT && options.acceptsDirect())) {
+            // If the mount has the lease already, it may have changed the chunk of this layout.
+            boolean isFirst = mode(new InodeId(reply.getLease().getInode())) == LeaseMode.NONE;
             accept(
                     reply.getLease(),
                     entry -> {
                         learn.accept(reply);
+                        if (isFirst && reply.hasLayout()) {
+                            open.accept(reply.getLayout());
+                        }
                         use.begin(() -> entry.tryUse(needed, false, options));
                     });
         }

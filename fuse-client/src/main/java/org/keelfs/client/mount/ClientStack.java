@@ -247,6 +247,7 @@ public final class ClientStack implements AutoCloseable {
     }
 
     private Vfs newVfs(NamespaceWriter names, ChunkIo io, AdapterParts adapter) {
+        leases.connect(io::expectLayout);
         ExecutorService notifier = Executors.newSingleThreadExecutor(daemon("keelfs-invalidate"));
         closers.addLast(notifier::shutdownNow);
         var options =

@@ -15,6 +15,7 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -40,6 +41,7 @@ import org.keelfs.register.WriteOutcome;
 import org.keelfs.register.WriteRound;
 import org.keelfs.rpc.EventLoops;
 import org.keelfs.wire.MessageLimits;
+import org.keelfs.wire.proto.MetadataProto.Layout;
 
 /**
  * The data path's entry point to the storage nodes. It reads and writes encrypted sector runs of
@@ -355,6 +357,16 @@ public final class ChunkIo implements AutoCloseable {
      */
     public List<CompletableFuture<LookupResult>> openEach(List<ChunkLookup> wants) {
         return opener.open(wants.stream().map(this::state).toList(), wants);
+    }
+
+    /**
+     * Returns the step that opens a file's first chunk with a layout from the grant of its lease
+     * (R13). Call this before the lease is requested, so that a later {@link #yieldEpochs} applies
+     * to that layout. The step must run before the first use of the lease, and never waits.
+     */
+    public Consumer<Layout> expectLayout(InodeId inode) {
+        long yields = opener.shared().yields().get();
+        return layout -> opener.open(state(ChunkLookup.of(inode, 0, Use.READ)), layout, yields);
     }
 
     /** Why a chunk that is being opened is not open yet, or null. */

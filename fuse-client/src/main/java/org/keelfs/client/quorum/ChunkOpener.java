@@ -201,6 +201,18 @@ final class ChunkOpener {
         return results;
     }
 
+    /** Opens a chunk with a layout that came with a lease, unless it is open or being opened. */
+    void open(ChunkState state, Layout layout, long yields) {
+        var mine = new CompletableFuture<LookupResult>();
+        if (state.open() == null && state.join(false, ChunkIo.Use.READ, mine) == null) {
+            var opening = new Opening(state, ChunkIo.Use.READ, null, mine, deadlines.next());
+            guard(
+                    opening,
+                    CompletableFuture.runAsync(
+                            () -> onLayout(opening, layout, yields), Runnable::run));
+        }
+    }
+
     private CompletableFuture<LookupResult> join(
             ChunkState state, ChunkIo.ChunkLookup want, List<Opening> asked) {
         byte[] key = want.wrappedKey();

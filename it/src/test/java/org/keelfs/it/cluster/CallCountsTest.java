@@ -160,6 +160,37 @@ final class CallCountsTest {
     }
 
     /**
+     * Two hosts run the loop of ctdb's {@code ping_pong -rw FILE 3}, and count their turns in the
+     * file. 7 is F_SETLKW, 1 is F_WRLCK and 2 is F_UNLCK.
+     */
+    @Test
+    @Tag(Tags.EXTENDED)
+    void aTurnOnALockedFile() {
+        run("printf 000 >turns; sync turns");
+        var calls =
+                trace(
+                        "A",
+                        """
+                        sub byte { fcntl(F, 7, my $l = pack(q(s s x4 q q i x4), $_[0], 0, $_[1] % 3, 1, 0)) or die }
+                        if ($_ == 1) {
+                            open(F, q(+<:unix), qq($A/turns)) && pipe(R, W) or die; byte(1, 0);
+                            if (!fork) { $at = 1; open(F, q(+<:unix), qq($B/turns)) or die; byte(1, 1) }
+                            close(W); <R>;
+                        }
+                        byte(1, $at + $_);
+                        sysseek(F, 0, 0); sysread(F, $x, 3) == 3 or die;
+                        sysseek(F, 0, 0); syswrite(F, sprintf(q(%03d), $x + 1));
+                        byte(2, $at + $_ - 1);
+                        close(F) && wait if $_ == 200
+                        """);
+        assertEquals("" + 2 * TIMES, run("cat turns").strip());
+        assertAtMost(
+                calls,
+                "A rpc",
+                "LOCK ACQUIRE_LEASE SECTORS SECTORS SECTORS SECTORS SUBMIT LOCK RETURN_LEASE");
+    }
+
+    /**
      * The kernel keeps its pages between the writes, and yet stat(2) shows the time of the last.
      */
     @Test

@@ -23,10 +23,13 @@ import org.keelfs.wire.proto.AuditProto.AuditReadRequest;
 import org.keelfs.wire.proto.AuditProto.AuditVerifyRequest;
 import org.keelfs.wire.proto.ChangeProto.DiffRequest;
 import org.keelfs.wire.proto.ChangeProto.WatchRequest;
+import org.keelfs.wire.proto.MetadataProto.AcquireLeaseReply;
+import org.keelfs.wire.proto.MetadataProto.AcquireLeaseRequest;
 import org.keelfs.wire.proto.MetadataProto.BackupRequest;
 import org.keelfs.wire.proto.MetadataProto.ChangeNodeRequest;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionRequest;
 import org.keelfs.wire.proto.MetadataProto.FsckRequest;
+import org.keelfs.wire.proto.MetadataProto.Layout;
 import org.keelfs.wire.proto.MetadataProto.LayoutReply;
 import org.keelfs.wire.proto.MetadataProto.LayoutRequest;
 import org.keelfs.wire.proto.MetadataProto.LookupReply;
@@ -79,6 +82,7 @@ public final class AuditedCalls {
         return switch (request) {
             case RenewRequest _,
                     LookupRequest _,
+                    AcquireLeaseRequest _,
                     LayoutRequest _,
                     OpenPackRequest _,
                     CommitPackRequest _ ->
@@ -119,6 +123,7 @@ public final class AuditedCalls {
             switch (decoded) {
                 case LayoutRequest r -> findAsker(r.getSession());
                 case LookupRequest r when r.getLayout() -> findAsker(r.getSession());
+                case AcquireLeaseRequest r when r.getLayout() -> findAsker(r.getSession());
                 case OpenPackRequest r -> findAsker(r.getSession());
                 case CommitPackRequest r -> findAsker(r.getSession());
                 case RenewRequest r -> onReport(r.getSession(), r.getReport());
@@ -130,6 +135,10 @@ public final class AuditedCalls {
 
         private void findAsker(long session) {
             executor.execute(() -> asker = mounts.session(peer(), session));
+        }
+
+        private void onGrantLayout(long session, Layout layout) {
+            executor.execute(() -> mounts.onGrantLayout(peer(), asker, session, layout));
         }
 
         private void onReport(long session, MountReport report) {
@@ -145,10 +154,11 @@ public final class AuditedCalls {
             } else if (request instanceof LookupRequest lookup
                     && body instanceof LookupReply found
                     && found.hasLayout()) {
-                executor.execute(
-                        () ->
-                                mounts.onLookupLayout(
-                                        peer(), asker, lookup.getSession(), found.getLayout()));
+                onGrantLayout(lookup.getSession(), found.getLayout());
+            } else if (request instanceof AcquireLeaseRequest acquire
+                    && body instanceof AcquireLeaseReply granted
+                    && granted.hasLayout()) {
+                onGrantLayout(acquire.getSession(), granted.getLayout());
             } else if (request instanceof OpenPackRequest open
                     && body instanceof PackGrant grant
                     && grant.getErrno() == 0) {

@@ -69,9 +69,10 @@ final class MountEvents {
         }
     }
 
-    /** Records a read for a layout that was included in the reply to a lookup. */
-    void onLookupLayout(RpcPeer peer, @Nullable Session asker, long session, Layout layout) {
-        onUse(peer, asker, new FileUse(session, layout.getInode(), "read"));
+    /** Records a read or write for a layout that was included in the grant of a lease. */
+    void onGrantLayout(RpcPeer peer, @Nullable Session asker, long session, Layout layout) {
+        String action = layout.getWritable() ? "write" : "read";
+        onUse(peer, asker, new FileUse(session, layout.getInode(), action));
     }
 
     /**

@@ -46,6 +46,8 @@ import org.keelfs.schema.ChunkMapEntry;
 import org.keelfs.schema.ChunkRow;
 import org.keelfs.schema.InodeRow;
 import org.keelfs.schema.PackedChunkRow;
+import org.keelfs.schema.Tables;
+import org.keelfs.schema.VolumeRow;
 import org.keelfs.security.capability.CapabilityPermissions;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.RegisterCodec;
@@ -208,6 +210,35 @@ public final class Layouts {
                         ? null
                         : log.read(tables -> table.withGrant(work, tables, clock.nanoTime()));
         return answer == null ? null : layout(work, want, answer);
+    }
+
+    /**
+     * Begins the layout request that would follow a grant of WRITE on a file of one chunk, if it
+     * needs no more than a log record. The request is the server's guess, so it is not made while
+     * its stamp could cost a suspended session its data.
+     *
+     * @return null if the session has to ask for itself
+     */
+    public @Nullable CompletableFuture<LayoutReply> takeOver(Asker asker, InodeId inode) {
+        var want = LayoutWant.newBuilder().setInode(inode.value()).build();
+        var work = new Work(asker, List.of(want));
+        if (asker.privileges().isUnprivileged()
+                || leases.isReclaiming(asker.session())
+                || leases.isAnySuspended()
+                || !log.read(
+                        tables ->
+                                isWithinFirstChunk(tables, inode)
+                                        && table.wouldTakeOver(work, tables, clock.nanoTime()))) {
+            return null;
+        }
+        begin(work);
+        return work.reply;
+    }
+
+    private static boolean isWithinFirstChunk(Tables tables, InodeId inode) {
+        return tables.inode(inode) instanceof InodeRow file
+                && tables.volume(file.volume()) instanceof VolumeRow volume
+                && file.attributes().size() <= volume.chunkBytes();
     }
 
     private void begin(Work work) {

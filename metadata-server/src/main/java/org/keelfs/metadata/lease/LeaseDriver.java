@@ -96,6 +96,8 @@ public final class LeaseDriver implements LeaseEffects {
     /** One recall. */
     public record Recalled(Leasable object, long generation, LeaseMode keep) {}
 
+    private record HeldBy(SessionId session, Leasable object) {}
+
     /**
      * If two ticks are further apart than this, no session is considered unresponsive for the same
      * length of time afterwards. Mounts renew their sessions more often than that. A shorter pause
@@ -127,6 +129,7 @@ public final class LeaseDriver implements LeaseEffects {
     private final Map<Long, Waiter> pending = new HashMap<>();
     private final ArrayDeque<Runnable> effects = new ArrayDeque<>();
     private final Map<SessionId, List<Recalled>> recalls = new LinkedHashMap<>();
+    private final Map<HeldBy, List<Recalled>> withheld = new HashMap<>();
     private long lastToken;
     private long recallCount;
     private boolean draining;
@@ -199,6 +202,25 @@ public final class LeaseDriver implements LeaseEffects {
     public void applied(long token) {
         table.onApplied(token, clock.nanoTime(), this);
         drain();
+    }
+
+    /**
+     * Holds back the recalls of a lease whose grant is sent in a later task, because they would
+     * overtake it. The caller must run the result after that reply.
+     */
+    public Runnable withholdRecalls(SessionId session, InodeId inode) {
+        var lease = new HeldBy(session, inode);
+        List<Recalled> late = new ArrayList<>();
+        withheld.put(lease, late);
+        return () -> {
+            withheld.remove(lease);
+            late.forEach(recall -> sendLater(session, recall));
+        };
+    }
+
+    /** Whether {@link #withholdRecalls} is in effect, and so must not be called again. */
+    public boolean isWithholding(SessionId session, InodeId inode) {
+        return withheld.containsKey(new HeldBy(session, inode));
     }
 
     /** Grants a lease without waiting, or returns null. */
@@ -410,13 +432,16 @@ public final class LeaseDriver implements LeaseEffects {
     @Override
     public void recall(SessionId holder, Leasable object, long generation, LeaseMode keep) {
         recallCount += object instanceof InodeId ? 1 : 0;
+        sendLater(holder, new Recalled(object, generation, keep));
+    }
+
+    private void sendLater(SessionId holder, Recalled recall) {
         if (recalls.isEmpty()) {
             // Recalls are sent after the replies of the current task, because one of those replies
             // may grant the recalled lease.
             executor.execute(this::sendRecalls);
         }
-        recalls.computeIfAbsent(holder, _ -> new ArrayList<>())
-                .add(new Recalled(object, generation, keep));
+        recalls.computeIfAbsent(holder, _ -> new ArrayList<>()).add(recall);
     }
 
     @Override
@@ -495,7 +520,18 @@ public final class LeaseDriver implements LeaseEffects {
     }
 
     private void sendRecalls() {
-        recalls.forEach(port::recall);
+        recalls.forEach(
+                (holder, all) -> {
+                    all.removeIf(recall -> withholds(holder, recall));
+                    if (!all.isEmpty()) {
+                        port.recall(holder, all);
+                    }
+                });
         recalls.clear();
+    }
+
+    private boolean withholds(SessionId holder, Recalled recall) {
+        List<Recalled> late = withheld.get(new HeldBy(holder, recall.object));
+        return late != null && late.add(recall);
     }
 }

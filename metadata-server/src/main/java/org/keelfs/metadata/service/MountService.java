@@ -220,13 +220,9 @@ public record MountService(
             }
         }
         var discarded = discard(session, request.getUnusedList());
-
-        var asker =
-                new Layouts.Asker(
-                        session.id(), session.volume(), session.subject(), session.privileges());
         CallReplies.send(
                 rpc,
-                layouts.layout(asker, request)
+                layouts.layout(ReadService.asker(session), request)
                         .thenApply(reply -> audited(session, request, reply))
                         .thenCompose(this::delayIfUnleased)
                         .thenCombine(discarded, (reply, _) -> reply));

@@ -3,6 +3,7 @@ package org.keelfs.metadata.service;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.MessageLite;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -22,6 +23,7 @@ import org.keelfs.metadata.lease.table.LeaseState;
 import org.keelfs.metadata.log.CallReplies;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
+import org.keelfs.metadata.restore.LogMarks;
 import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.FileType;
@@ -54,6 +56,7 @@ import org.keelfs.wire.proto.MetadataProto.GetInodeReply;
 import org.keelfs.wire.proto.MetadataProto.GetInodeRequest;
 import org.keelfs.wire.proto.MetadataProto.KeptLease;
 import org.keelfs.wire.proto.MetadataProto.Layout;
+import org.keelfs.wire.proto.MetadataProto.LayoutReply;
 import org.keelfs.wire.proto.MetadataProto.LeaseGrant;
 import org.keelfs.wire.proto.MetadataProto.LookupReply;
 import org.keelfs.wire.proto.MetadataProto.LookupRequest;
@@ -80,13 +83,16 @@ public final class ReadService {
     private final Neighbours neighbours;
     private final SessionGate gate;
     private final Layouts layouts;
+    private final LogMarks marks;
 
     public ReadService(
             ServiceContext context,
             LeaseDriver leases,
             Neighbours neighbours,
             SessionGate gate,
-            Layouts layouts) {
+            Layouts layouts,
+            LogMarks marks) {
+        this.marks = marks;
         this.layouts = layouts;
         this.gate = gate;
         this.neighbours = neighbours;
@@ -368,13 +374,10 @@ public final class ReadService {
             Session session, LookupRequest request, Shown found, LeaseState lease) {
         EntryRow entry = entry(request);
         var reply = LookupReply.newBuilder();
-        var asker =
-                new Layouts.Asker(
-                        session.id(), session.volume(), session.subject(), session.privileges());
         if (request.getLayout()
                 && lease.mode() != LeaseMode.NONE
                 && found.row().attributes().isRegular()
-                && layouts.withGrant(asker, lease.inode()) instanceof Layout layout) {
+                && layouts.withGrant(asker(session), lease.inode()) instanceof Layout layout) {
             reply.setLayout(layout);
         }
         return reply.setPosition(entry == null ? 0 : entry.position())
@@ -388,6 +391,11 @@ public final class ReadService {
                 .setXattrsComplete(true)
                 .setSymlinkTarget(ByteString.copyFrom(found.row().target()))
                 .build();
+    }
+
+    static Layouts.Asker asker(Session session) {
+        return new Layouts.Asker(
+                session.id(), session.volume(), session.subject(), session.privileges());
     }
 
     // ---- GET_INODE, ACQUIRE_LEASE, ACQUIRE_LEASES ----
@@ -478,10 +486,51 @@ public final class ReadService {
             leases.request(
                     session.id(),
                     List.of(mode == LeaseMode.WRITE ? LeaseNeed.write(id) : LeaseNeed.read(id)),
-                    waiter(
-                            rpc,
-                            states -> rpc.reply(acquireReply(session, states.getFirst(), mode))));
+                    waiter(rpc, states -> replyAcquired(rpc, session, request, states.getFirst())));
         }
+    }
+
+    /** Sends a grant. With a layout, the grant and its recalls wait for the layout's log record. */
+    private void replyAcquired(
+            RpcRequest rpc, Session session, AcquireLeaseRequest request, LeaseState lease) {
+        AcquireLeaseReply plain = acquireReply(session, lease, Wire.decode(request.getMode()));
+        CompletableFuture<LayoutReply> layout =
+                request.getLayout()
+                                && Wire.decode(plain.getLease().getMode()) == LeaseMode.WRITE
+                                && marks.hasHeardMost()
+                                && !leases.isWithholding(session.id(), lease.inode())
+                        ? layouts.takeOver(asker(session), lease.inode())
+                        : null;
+        if (layout == null) {
+            rpc.reply(plain);
+            return;
+        }
+        Runnable release = leases.withholdRecalls(session.id(), lease.inode());
+        var _ =
+                layout.whenCompleteAsync(
+                        (made, _) -> {
+                            guarded(rpc, () -> rpc.reply(lateGrant(session, lease, made)));
+                            release.run();
+                        },
+                        executor);
+    }
+
+    /**
+     * Describes a lease that was granted in an earlier task. The session may have learned of it
+     * from another reply, and may have changed the file or returned the lease since.
+     */
+    private AcquireLeaseReply lateGrant(
+            Session session, LeaseState granted, @Nullable LayoutReply made) {
+        LeaseState lease = leases.held(session.id(), granted.inode());
+        if (!leases.table().isActive(session.id())
+                || lease.mode() != LeaseMode.WRITE
+                || lease.generation() != granted.generation()) {
+            throw new RpcException(RpcStatus.BUSY, "the lease has ended before its grant");
+        }
+        AcquireLeaseReply reply = acquireReply(session, lease, LeaseMode.WRITE);
+        return made != null && made.getLayouts(0).hasBefore() && reply.getErrno() == 0
+                ? reply.toBuilder().setLayout(made.getLayouts(0)).build()
+                : reply;
     }
 
     /** Whether WRITE is refused, because other mounts share or build this directory. */

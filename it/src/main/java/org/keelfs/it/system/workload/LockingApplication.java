@@ -14,6 +14,7 @@ import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
 import java.util.SplittableRandom;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.client.api.FileLock;
 import org.keelfs.client.api.OpenFlags;
 import org.keelfs.it.system.cluster.FaultInjector;
@@ -71,6 +72,9 @@ final class LockingApplication {
     private final Locking locking;
     private final boolean byRename;
 
+    /** Whether the lock is on the state itself, as in a database, and not on a separate file. */
+    private final boolean locksState;
+
     /** Added to the access mode when the state is opened. */
     private final int openFlags;
 
@@ -101,6 +105,7 @@ final class LockingApplication {
         this.random = random;
         this.locking = kinds.get(random.nextInt(kinds.size()));
         this.byRename = !isDirect && random.nextBoolean();
+        this.locksState = !byRename && !locking.isByName() && random.nextBoolean();
         this.openFlags = isDirect ? OpenFlags.DIRECT | OpenFlags.DATA_SYNC : 0;
         this.directory = process.mkdir(InodeId.ROOT, Name.of(name));
         this.byName = new LockByName(journal, directory, locking == Locking.LOCK_DIRECTORY, false);
@@ -135,10 +140,17 @@ final class LockingApplication {
 
     private boolean updateUnderFileLock(MountHost mount, UserProcess process) {
         boolean flock = locking == Locking.FLOCK;
-        try (Descriptor lock = process.open(directory, LOCK, READ_WRITE)) {
+        try (Descriptor lock =
+                locksState
+                        ? process.open(directory, STATE, READ_WRITE | openFlags)
+                        : process.open(directory, LOCK, READ_WRITE)) {
             lock.lock(flock, FileLock.Type.EXCLUSIVE, true);
             acknowledgeHandedOver(mount);
-            updateInSomeProcess(mount, process);
+            if (locksState) {
+                readAndWrite(mount, process, lock);
+            } else {
+                updateInSomeProcess(mount, process);
+            }
             if (random.nextBoolean()) {
                 lock.lock(flock, FileLock.Type.UNLOCK, false);
             }
@@ -185,22 +197,25 @@ final class LockingApplication {
     /** Some applications leave the work to a child, which may start a new session as sudo does. */
     private void updateInSomeProcess(MountHost mount, UserProcess holder) {
         if (random.nextBoolean()) {
-            readAndWrite(mount, holder);
+            readAndWrite(mount, holder, null);
             return;
         }
         UserProcess child = holder.fork(random.nextBoolean());
         try {
-            readAndWrite(mount, child);
+            readAndWrite(mount, child, null);
         } finally {
             child.exit();
         }
     }
 
-    private void readAndWrite(MountHost mount, UserProcess process) {
+    /**
+     * @param locked the state if it has the lock. Closing another descriptor would release that
+     */
+    private void readAndWrite(MountHost mount, UserProcess process, @Nullable Descriptor locked) {
         long beganNs = VirtualTime.now();
         boolean wasPresent = !mount.wasAbsentSince(beganNs);
         var required = (BitSet) acknowledged.clone();
-        BitSet bits = read(process);
+        BitSet bits = locked == null ? read(process) : BitSet.valueOf(locked.read(0, PAGE_BYTES));
         int own = updateCount++ % (PAGE_BYTES * Byte.SIZE);
         bits.set(own);
         trigger.onMoment(Moment.READ, mount);
@@ -220,13 +235,11 @@ final class LockingApplication {
             if (syncs) {
                 process.fsyncDirectory(directory);
             }
+        } else if (locked != null) {
+            overwrite(mount, locked, bytes, syncs);
         } else {
             try (Descriptor file = process.open(directory, STATE, WRITE_ONLY | openFlags)) {
-                file.write(0, bytes, false);
-                trigger.onMoment(Moment.WRITTEN, mount);
-                if (syncs) {
-                    file.fsync(false);
-                }
+                overwrite(mount, file, bytes, syncs);
             }
         }
         if (syncs) {
@@ -235,6 +248,14 @@ final class LockingApplication {
             acknowledged.set(own);
         } else if (wasPresent) {
             unsynced.add(new Unsynced(own, mount, beganNs));
+        }
+    }
+
+    private void overwrite(MountHost mount, Descriptor file, byte[] bytes, boolean syncs) {
+        file.write(0, bytes, false);
+        trigger.onMoment(Moment.WRITTEN, mount);
+        if (syncs) {
+            file.fsync(false);
         }
     }
 
@@ -259,6 +280,8 @@ final class LockingApplication {
 
     @Override
     public String toString() {
-        return locking + (byRename ? " and renames" : " and writes in place");
+        return locking
+                + (locksState ? " on the state" : "")
+                + (byRename ? " and renames" : " and writes in place");
     }
 }

@@ -217,6 +217,39 @@ public final class LayoutTable<R extends ChunkRequest> {
         return answer.refusal() == null ? answer : null;
     }
 
+    /**
+     * Whether a writer would continue in the epoch of the previous one (R2) without waiting for
+     * another request. Changes nothing.
+     *
+     * @param request asks for exactly one chunk, for reading
+     */
+    public boolean wouldTakeOver(R request, Tables tables, long nowNs) {
+        RequestedChunk want = request.wants.getFirst();
+        ChunkId id = tables.chunkAt(want.inode(), want.index());
+        ChunkRow row = id == null ? null : tables.chunk(id);
+        if (row == null || held.contains(request.volume) || waits(want, tables)) {
+            return false;
+        }
+        LeaseState lease = leases.held(request.session, want.inode());
+        return decide(request, row, ask(request, lease, want, row, tables), nowNs)
+                == LayoutDecision.TAKE_OVER;
+    }
+
+    private LayoutRules.Ask ask(
+            R request,
+            LeaseState lease,
+            RequestedChunk want,
+            @Nullable ChunkRow row,
+            Tables tables) {
+        return new LayoutRules.Ask(
+                request.session,
+                lease,
+                want,
+                row == null ? null : handedOver.get(row.id()),
+                leases.lastEviction(),
+                row != null && tables.snapshots().shares(want.inode(), want.index()));
+    }
+
     private boolean waits(RequestedChunk want, Tables tables) {
         return closed.contains(positionOf(want))
                 || (!changing.isEmpty()
@@ -265,14 +298,7 @@ public final class LayoutTable<R extends ChunkRequest> {
                 inode == null
                         ? new LeaseState(want.inode(), LeaseMode.WRITE, 0, 0)
                         : leases.held(request.session, want.inode());
-        var ask =
-                new LayoutRules.Ask(
-                        request.session,
-                        lease,
-                        want,
-                        id == null ? null : handedOver.get(id),
-                        leases.lastEviction(),
-                        row != null && tables.snapshots().shares(want.inode(), want.index()));
+        LayoutRules.Ask ask = ask(request, lease, want, row, tables);
         if (ask.isWriter()
                 || ask.isShared()
                 || (row != null && row.lastWriter() == request.session.value())) {
