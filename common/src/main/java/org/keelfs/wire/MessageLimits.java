@@ -54,6 +54,9 @@ public final class MessageLimits {
     /** A RETURN_LEASES batch is closed with the lease that brings it to this many bytes. */
     public static final int RETURNS_BYTES = 1 << 20;
 
+    /** The largest return that an unlock carries, which has the hints of about 80 chunks. */
+    public static final int CARRIED_RETURN_BYTES = 4_096;
+
     /** Recalls of one RECALL; 30 bytes each. */
     public static final int RECALLS_MAX = 1_000;
 

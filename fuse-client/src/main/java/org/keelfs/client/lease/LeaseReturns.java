@@ -12,9 +12,11 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
+import org.keelfs.client.meta.CarriedReturn;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.meta.RestartedServer;
 import org.keelfs.lease.LeaseMode;
@@ -60,6 +62,11 @@ public final class LeaseReturns {
      * The recalls that wait for the end of a takeover, or null. Guarded by this object's monitor.
      */
     private @Nullable List<Recall> postponed;
+
+    /** Sends the request that returns a lease, like {@link ReturnQueue#send}. */
+    private interface Sender {
+        ReturnLeaseReply send(ReturnLeaseRequest request, Consumer<ReturnLeaseReply> onArrival);
+    }
 
     /**
      * Creates the recall handler of a mount.
@@ -124,7 +131,8 @@ public final class LeaseReturns {
         } finally {
             var recalled = new CountDownLatch(leaving.size());
             leaving.forEach(
-                    (inode, entry) -> session.execute(() -> giveBack(inode, entry, recalled)));
+                    (inode, entry) ->
+                            session.execute(() -> giveBack(inode, entry, queued(recalled))));
         }
     }
 
@@ -161,6 +169,30 @@ public final class LeaseReturns {
         }
     }
 
+    /**
+     * Begins to return a WRITE lease that other mounts keep recalling, before the next recall.
+     * Never waits.
+     *
+     * @return null if the mount has no such lease
+     */
+    public synchronized @Nullable CarriedReturn giveBackContended(InodeId inode) {
+        if (postponed != null
+                || session.leasesLeftNs() == 0
+                || !(entries.get(inode) instanceof LeaseEntry entry)
+                || !entry.isContended()
+                || !beginReturn(entry, LeaseMode.WRITE)) {
+            return null;
+        }
+        var carried = new CarriedReturn();
+        Sender sender =
+                (request, onArrival) ->
+                        carried.send(request, onArrival) instanceof ReturnLeaseReply reply
+                                ? reply
+                                : queue.send(request, new CountDownLatch(1), onArrival);
+        session.execute(() -> giveBack(inode, entry, sender));
+        return carried;
+    }
+
     private static boolean beginReturn(LeaseEntry entry, LeaseMode ifHeld) {
         try (LeaseEntry _ = entry.lock()) {
             return entry.holder.mode() == ifHeld && entry.holder.giveBack();
@@ -193,21 +225,21 @@ public final class LeaseReturns {
 
     /** Runs all steps of a recall (DESIGN, "A lease recall"). */
     void giveBack(InodeId inode, LeaseEntry entry) {
-        giveBack(inode, entry, new CountDownLatch(1));
+        giveBack(inode, entry, queued(new CountDownLatch(1)));
     }
 
-    /**
-     * Runs a recall, unless another task has already claimed it.
-     *
-     * @param recalled see {@link ReturnQueue#send}
-     */
-    private void giveBack(InodeId inode, LeaseEntry entry, CountDownLatch recalled) {
+    private Sender queued(CountDownLatch recalled) {
+        return (request, onArrival) -> queue.send(request, recalled, onArrival);
+    }
+
+    /** Runs a recall, unless another task has already claimed it. */
+    private void giveBack(InodeId inode, LeaseEntry entry, Sender sender) {
         long number = entry.claimReturn();
         if (number == 0) {
             return;
         }
         try {
-            runReturn(inode, entry, number, recalled);
+            runReturn(inode, entry, number, sender);
         } finally {
             if (entry.endLostReturn(number)) {
                 session.execute(() -> giveBack(inode, entry));
@@ -216,7 +248,7 @@ public final class LeaseReturns {
     }
 
     /** Runs the steps of a return. If the lease is lost, it stops after the current step. */
-    private void runReturn(InodeId inode, LeaseEntry entry, long number, CountDownLatch recalled) {
+    private void runReturn(InodeId inode, LeaseEntry entry, long number, Sender sender) {
         LeaseMode held = entry.holder.mode();
         entry.awaitEndOfTimeSlice(slices.earned(inode, entry.holder.keep(), System.nanoTime()));
         if (held.covers(LeaseMode.READ) && !target.mayBeDirectory(inode)) {
@@ -242,7 +274,7 @@ public final class LeaseReturns {
                 request = prepared(inode, held, keep, entry.generation(), level);
                 level = Level.DEBUG;
             }
-            if (request != null && trySendReturn(inode, entry, number, request, recalled)) {
+            if (request != null && trySendReturn(inode, entry, number, request, sender)) {
                 maybeForget(inode, entry);
                 return;
             }
@@ -280,7 +312,7 @@ public final class LeaseReturns {
             LeaseEntry entry,
             long number,
             ReturnLeaseRequest.Builder request,
-            CountDownLatch recalled) {
+            Sender sender) {
         try (LeaseEntry _ = entry.lock()) {
             if (!entry.holder.isReturnPending(number)) {
                 return false;
@@ -292,10 +324,7 @@ public final class LeaseReturns {
         var taken = new AtomicBoolean();
         try {
             LeaseGrant left =
-                    queue.send(
-                                    sent,
-                                    recalled,
-                                    reply -> taken.set(onReturned(inode, entry, sent, reply)))
+                    sender.send(sent, reply -> taken.set(onReturned(inode, entry, sent, reply)))
                             .getLease();
             boolean lessThanAsked =
                     WireModes.fromWire(request.getKeep()) != LeaseMode.NONE

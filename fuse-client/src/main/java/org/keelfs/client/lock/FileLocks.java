@@ -291,6 +291,7 @@ public final class FileLocks {
                 }
                 case WAITING -> {
                     waiter.sequence = s.lastSequence;
+                    s.hasWaitedItsTurn = s.own.conflict(wanted) == null;
                     return Step.WAITING;
                 }
                 case RECALLING -> {

@@ -9,6 +9,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.lock.LockedInode.Sent;
+import org.keelfs.client.meta.CarriedReturn;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.meta.RestartedServer;
 import org.keelfs.lock.LockKind;
@@ -16,11 +17,11 @@ import org.keelfs.lock.LockOp;
 import org.keelfs.lock.LockResult;
 import org.keelfs.lock.LockResult.Status;
 import org.keelfs.lock.RangeLock;
-import org.keelfs.model.InodeId;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.LockCodec;
 import org.keelfs.wire.proto.MetadataProto.LockReply;
 import org.keelfs.wire.proto.MetadataProto.LockRequest;
+import org.keelfs.wire.proto.MetadataProto.ReturnLeaseRequest;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -123,7 +124,7 @@ final class LockCalls {
         barrier.await(s);
         while (true) {
             // When the session is lost, this waits until there is a new one.
-            LockReply reply = call(s.inode, sent.session, sent);
+            LockReply reply = call(s, sent);
             synchronized (s) {
                 if (!isCurrent(sent.session)) {
                     s.setSent(s.sent == sent ? null : s.sent);
@@ -147,14 +148,28 @@ final class LockCalls {
         }
     }
 
-    private @Nullable LockReply call(InodeId inode, long sessionId, Sent sent) {
+    private @Nullable LockReply call(LockedInode s, Sent sent) {
         LockRequest.Builder request =
                 LockRequest.newBuilder()
-                        .setSession(sessionId)
+                        .setSession(sent.session)
                         .setSequence(sent.sequence)
-                        .setInode(inode.value());
+                        .setInode(s.inode.value());
         LockCodec.encode(sent.op, request);
-        return session.callWithin(sessionId, Rpcs.LOCK, request.build());
+        boolean endsTurn = sent.op instanceof LockOp.Unlock && s.endTurn();
+        try (CarriedReturn lease = endsTurn ? barrier.changes().passLeaseOn(s.inode) : null) {
+            if (lease != null && lease.awaitRequest() instanceof ReturnLeaseRequest returned) {
+                request.setReturned(returned);
+            }
+            return session.callWithin(
+                    sent.session,
+                    Rpcs.LOCK,
+                    request.build(),
+                    reply -> {
+                        if (lease != null && reply.hasReturned()) {
+                            lease.onReply(reply.getReturned());
+                        }
+                    });
+        }
     }
 
     /** Applies the server's reply to the state of this mount. */

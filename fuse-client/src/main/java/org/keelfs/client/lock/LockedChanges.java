@@ -1,7 +1,9 @@
 package org.keelfs.client.lock;
 
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.client.api.Job;
+import org.keelfs.client.meta.CarriedReturn;
 import org.keelfs.model.InodeId;
 
 /**
@@ -40,6 +42,11 @@ public interface LockedChanges {
 
     /** Begins to store the mapped pages that may have been changed under this lock. */
     default void storeMappedPagesLater(ReleasedLock lock) {}
+
+    /** Begins to return the lease of a file that is stored, if another host will need it. */
+    default @Nullable CarriedReturn passLeaseOn(InodeId inode) {
+        return null;
+    }
 
     /**
      * The job has lost the locks that it holds through this handle, and must change nothing more.

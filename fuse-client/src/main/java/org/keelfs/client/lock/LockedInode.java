@@ -102,6 +102,9 @@ final class LockedInode {
 
     long lastSequence;
 
+    /** Whether a call has waited for the lock of another host since the last unlock. */
+    boolean hasWaitedItsTurn;
+
     final LockHolders holders = new LockHolders();
 
     @Nullable Sent sent;
@@ -292,6 +295,13 @@ final class LockedInode {
                                                 0)));
         holders.onRelease(owner, keepsSome);
         updateRecord();
+    }
+
+    /** Notes an unlock, and returns whether the next turn is probably that of another host. */
+    synchronized boolean endTurn() {
+        boolean passes = hasWaitedItsTurn && waiters.isEmpty();
+        hasWaitedItsTurn = false;
+        return passes;
     }
 
     /** From now on the server grants the locks, also to the calls that wait here. */

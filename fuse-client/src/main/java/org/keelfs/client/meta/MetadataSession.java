@@ -273,11 +273,17 @@ public final class MetadataSession implements AutoCloseable {
      */
     public <Q extends Message, R extends Message> @Nullable R callWithin(
             long sessionId, Rpc<Q, R> method, Q body) {
+        return callWithin(sessionId, method, body, _ -> {});
+    }
+
+    /** Like {@link #callWithin(long, Rpc, Message)}, for a reply that may change a lease. */
+    public <Q extends Message, R extends Message> @Nullable R callWithin(
+            long sessionId, Rpc<Q, R> method, Q body, Consumer<R> onArrival) {
         try {
             if (current().id != sessionId) {
                 return null;
             }
-            return call(method, _ -> body, _ -> {}, sessionId);
+            return call(method, _ -> body, onArrival, sessionId);
         } catch (SessionGoneException _) {
             return null;
         } catch (FsException e) {

@@ -4,12 +4,15 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.Gatherers;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.client.api.Job;
 import org.keelfs.client.inode.FileState;
 import org.keelfs.client.inode.WriteBacks;
 import org.keelfs.client.job.Jobs;
+import org.keelfs.client.lease.LeaseReturns;
 import org.keelfs.client.lock.LockedChanges;
 import org.keelfs.client.lock.ReleasedLock;
+import org.keelfs.client.meta.CarriedReturn;
 import org.keelfs.client.namespace.QueuedCommand;
 import org.keelfs.model.InodeId;
 import org.keelfs.namespace.Replay;
@@ -21,7 +24,12 @@ import org.keelfs.namespace.WriteBackCommand;
  * discarded if it is lost.
  */
 record ChangesUnderLocks(
-        VfsParts parts, WriteBacks writeBacks, MappedPages pages, Jobs jobs, LostChanges lost)
+        VfsParts parts,
+        WriteBacks writeBacks,
+        MappedPages pages,
+        Jobs jobs,
+        LostChanges lost,
+        LeaseReturns returns)
         implements LockedChanges {
     /** Maximum number of small files whose layouts are requested in one call. */
     private static final int TOGETHER_MAX = 512;
@@ -82,6 +90,11 @@ record ChangesUnderLocks(
             writeBacks.send(file);
         }
         parts.writer().drain();
+    }
+
+    @Override
+    public @Nullable CarriedReturn passLeaseOn(InodeId inode) {
+        return parts.writers().hasDirtyData(inode) ? null : returns.giveBackContended(inode);
     }
 
     @Override

@@ -185,9 +185,7 @@ final class CallCountsTest {
                         """);
         assertEquals("" + 2 * TIMES, run("cat turns").strip());
         assertAtMost(
-                calls,
-                "A rpc",
-                "LOCK ACQUIRE_LEASE SECTORS SECTORS SECTORS SECTORS SUBMIT LOCK RETURN_LEASE");
+                calls, "A rpc", "LOCK ACQUIRE_LEASE SECTORS SECTORS SECTORS SECTORS SUBMIT LOCK");
     }
 
     /**

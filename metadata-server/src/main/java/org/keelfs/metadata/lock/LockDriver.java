@@ -59,8 +59,14 @@ public final class LockDriver implements LockEffects {
      * Handles a lock request and replies to it.
      *
      * @param incarnation the server's incarnation, as the session sees it
+     * @param reply has the parts of the reply that are not about locks
      */
-    public void request(RpcRequest rpc, Session session, LockRequest request, long incarnation) {
+    public void request(
+            RpcRequest rpc,
+            Session session,
+            LockRequest request,
+            long incarnation,
+            LockReply.Builder reply) {
         LockOp op = decoded(request);
         LockResult answer =
                 table.onRequest(
@@ -75,7 +81,7 @@ public final class LockDriver implements LockEffects {
             return;
         }
         var inode = new InodeId(request.getInode());
-        LockReply.Builder reply = LockCodec.encode(answer, incarnation).toBuilder();
+        reply.mergeFrom(LockCodec.encode(answer, incarnation));
         if (op instanceof LockOp.Reclaim claim) {
             if (answer.status() == LockResult.Status.DONE
                     && session.privileges().isUnprivileged()) {

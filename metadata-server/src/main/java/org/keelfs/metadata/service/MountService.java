@@ -35,6 +35,7 @@ import org.keelfs.wire.proto.MetadataProto.KeptPin;
 import org.keelfs.wire.proto.MetadataProto.LayoutReply;
 import org.keelfs.wire.proto.MetadataProto.LayoutRequest;
 import org.keelfs.wire.proto.MetadataProto.LayoutWant;
+import org.keelfs.wire.proto.MetadataProto.LockReply;
 import org.keelfs.wire.proto.MetadataProto.LockRequest;
 import org.keelfs.wire.proto.MetadataProto.LookupRequest;
 import org.keelfs.wire.proto.MetadataProto.ReadDirectoryRequest;
@@ -180,7 +181,11 @@ public record MountService(
                         inode,
                         request.getLock().getLock().getExclusive(),
                         () -> lock(rpc, request))) {
-            locks.request(rpc, session, request, incarnation);
+            var reply = LockReply.newBuilder();
+            if (request.hasUnlock() && request.hasReturned()) {
+                reply.setReturned(sessions.onReturn(session, request.getReturned()));
+            }
+            locks.request(rpc, session, request, incarnation, reply);
         }
     }
 

@@ -559,8 +559,13 @@ public final class SessionService {
     }
 
     void returnLease(RpcRequest rpc, Session session, ReturnLeaseRequest request) {
+        rpc.reply(onReturn(session, request));
+    }
+
+    /** Takes a lease back. The caller must send the result in the same task. */
+    ReturnLeaseReply onReturn(Session session, ReturnLeaseRequest request) {
         recordWritten(session, List.of(request));
-        rpc.reply(takeBack(session, request));
+        return takeBack(session, request);
     }
 
     private void recordWritten(Session session, List<ReturnLeaseRequest> returns) {
