@@ -158,10 +158,15 @@ final class LockOperations {
 
     /**
      * Releases a range. If other hosts lock the file too, its mapped pages are stored first, while
-     * the lock is still held.
+     * the lock is still held. So they are if the leases have expired, because another host may then
+     * have the lock already.
      */
     private void unlock(Call call, RequestedLock range) {
-        if (locks.tryUnlock(range)) {
+        boolean mayBeLost =
+                leases.remainingNs() <= 0
+                        && states.ifPresent(range.inode()) instanceof FileState state
+                        && state.mayHaveDirtyPages();
+        if (!mayBeLost && locks.tryUnlock(range)) {
             requireNoLoss(call, range, false);
             return;
         }

@@ -176,6 +176,25 @@ final class MappedPageScenesTest {
         assertEquals('b', b.read(INDEX)[0]);
     }
 
+    /** Host A has the delegation, but cannot know whether that is still so. */
+    @Scene("programs=0")
+    void aProcessDoesNotOutliveAnUnlockAfterItsLeasesHaveExpired(Simulation run)
+            throws InterruptedException {
+        Descriptor ofA = join(create(run));
+        change(ofA, 'a');
+        Thread unlocking;
+        try (var _ = cutOff(run);
+                Descriptor ofB = join(b.open(INDEX))) {
+            change(ofB, 'b');
+            unlocking = Thread.startVirtualThread(() -> unlockAndIgnoreErrors(ofA));
+            VirtualTime.sleep(S);
+        }
+        unlocking.join();
+        assertTrue(a.process().isKilled());
+        closeAfterConflict(ofA);
+        assertEquals('b', b.read(INDEX)[0]);
+    }
+
     /** Host B writes the file without asking for a lock. */
     @Scene("programs=0")
     void aLostStoreEndsTheLockThatNobodyHasTaken(Simulation run) {
