@@ -211,11 +211,10 @@ public final class DirectoryOperations {
         if (known == null || !known.inode().equals(listed.child().inode())) {
             return null;
         }
-        CachedInode inode = reader.cached(known.inode());
-        if (inode == null) {
+        Attributes attributes = reader.covered(known.inode());
+        if (attributes == null) {
             return null;
         }
-        Attributes attributes = reader.overlay(inode.attributes());
         moved.onTold(attributes.inode(), directory, listed.name());
         long nameValidNs = kernelNames.tell(directory, listed.name());
         return new Entry(attributes, nameValidNs, reader.validNs(attributes));

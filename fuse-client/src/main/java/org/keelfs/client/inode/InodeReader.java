@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -142,15 +143,34 @@ public final class InodeReader {
         LockOrder.beforeWait(WaitRank.OTHER_MOUNT);
         while (true) {
             OwnedFile owned = ownedOrNull(inode);
-            CachedInode known = cached(inode);
-            Attributes seen =
-                    known != null ? overlay(known.attributes()) : underRecalledLease(inode);
+            Attributes seen = covered(inode);
+            if (seen == null) {
+                seen = underRecalledLease(inode);
+            }
             if (seen == null) {
                 seen = overlay(fetchOrRemoved(call, inode, WaitRank.OTHER_MOUNT));
             }
             // If the lease was returned in the meantime, the server's reply may lack the latest
             // size.
             if (owned == null || owned.equals(ownedOrNull(inode))) {
+                return seen;
+            }
+        }
+    }
+
+    /** Like {@link #attributes} while a lease covers them, and otherwise null. Never waits. */
+    public @Nullable Attributes covered(InodeId inode) {
+        return overlaid(inode, () -> cached(inode));
+    }
+
+    /** Overlays the cached inode, and reads it again if a write-back has changed it meanwhile. */
+    private @Nullable Attributes overlaid(InodeId inode, Supplier<@Nullable CachedInode> read) {
+        while (true) {
+            BooleanSupplier isComplete =
+                    ownedOrNull(inode) instanceof OwnedFile file ? file.watchMoves() : () -> true;
+            Attributes seen =
+                    read.get() instanceof CachedInode known ? overlay(known.attributes()) : null;
+            if (isComplete.getAsBoolean()) {
                 return seen;
             }
         }
@@ -167,12 +187,7 @@ public final class InodeReader {
      * (docs/decisions/0024).
      */
     private @Nullable Attributes underRecalledLease(InodeId inode) {
-        return leases.look(
-                inode,
-                () ->
-                        cache.inode(inode) instanceof CachedInode known
-                                ? overlay(known.attributes())
-                                : null);
+        return leases.look(inode, () -> overlaid(inode, () -> cache.inode(inode)));
     }
 
     /**

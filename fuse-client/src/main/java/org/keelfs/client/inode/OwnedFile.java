@@ -1,5 +1,7 @@
 package org.keelfs.client.inode;
 
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
 import org.keelfs.client.restart.Fact;
 import org.keelfs.client.restart.MountRecord;
 import org.keelfs.client.restart.MountRecord.Cell;
@@ -46,6 +48,12 @@ public final class OwnedFile {
 
     /** Changes that are in flight to the server and not yet reflected in its attributes. */
     private volatile PendingAttributes underWay = PendingAttributes.NOTHING;
+
+    /**
+     * Counts the steps of changes on their way into the cached inode, each before the changes leave
+     * their old place. A reader without the lock may have missed them if this has changed.
+     */
+    private final AtomicInteger moves = new AtomicInteger();
 
     private final InodeId inode;
     private final MountRecord record;
@@ -255,6 +263,7 @@ public final class OwnedFile {
             taken = taken.withCount(sectors.take());
         }
         underWay = taken;
+        moves.incrementAndGet();
         setPending(
                 all.size() > sizeMax
                         ? new PendingAttributes(all.size(), 0, 0, null, false)
@@ -282,6 +291,7 @@ public final class OwnedFile {
     /** Takes only the change of setuid and setgid, which must be sent before a chmod. */
     public PendingAttributes takeKill() {
         underWay = new PendingAttributes(0, 0, 0, null, true);
+        moves.incrementAndGet();
         setPending(pendingChanges.withoutKill());
         return underWay;
     }
@@ -305,8 +315,15 @@ public final class OwnedFile {
      * back.
      */
     void arrived() {
+        moves.incrementAndGet();
         underWay = PendingAttributes.NOTHING;
         setPending(pendingChanges);
+    }
+
+    /** Returns a test of whether an {@link #overlay} of an inode that is read now is complete. */
+    BooleanSupplier watchMoves() {
+        int before = moves.get();
+        return () -> moves.get() == before;
     }
 
     /**

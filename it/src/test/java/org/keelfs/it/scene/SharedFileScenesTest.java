@@ -17,6 +17,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Tag;
 import org.keelfs.base.Errno;
 import org.keelfs.client.api.AttributeChange;
@@ -95,6 +96,26 @@ final class SharedFileScenesTest {
             assertEquals(beforeNs, forRead.attributes().mtimeNs());
             assertEquals(0, forRead.validNs());
             assertNotEquals(beforeNs, process.stat(file.inode()).mtimeNs());
+        }
+    }
+
+    @Scene("programs=0 preemption-spacing=8")
+    void statSeesTheTimeOfAWriteWhileItIsWrittenBack(Simulation run) {
+        UserProcess process = MountShell.on(run, 1).process();
+        try (Descriptor file = process.create(InodeId.ROOT, Name.of("data"), READ_WRITE)) {
+            var writtenNs = new AtomicLong();
+            Runnable look =
+                    () -> {
+                        long leastNs = writtenNs.get();
+                        assertTrue(process.stat(file.inode()).mtimeNs() >= leastNs);
+                    };
+            try (var _ = new BackgroundLoop(MS / 100, look)) {
+                for (int i = 0; i < 20; i++) {
+                    file.fallocate(0, 0, i + 1);
+                    writtenNs.set(process.stat(file.inode()).mtimeNs());
+                    file.fsync(false);
+                }
+            }
         }
     }
 
