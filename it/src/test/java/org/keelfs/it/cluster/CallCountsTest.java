@@ -164,7 +164,6 @@ final class CallCountsTest {
      * file. 7 is F_SETLKW, 1 is F_WRLCK and 2 is F_UNLCK.
      */
     @Test
-    @Tag(Tags.EXTENDED)
     void aTurnOnALockedFile() {
         run("printf 000 >turns; sync turns");
         var calls =
