@@ -5,6 +5,7 @@ import org.keelfs.client.api.CachedAttributes;
 import org.keelfs.client.api.Entry;
 import org.keelfs.client.inode.FileState;
 import org.keelfs.client.inode.FileStates;
+import org.keelfs.client.inode.InodeReader;
 import org.keelfs.client.kernel.KernelMtime;
 import org.keelfs.client.lease.KernelCache;
 import org.keelfs.client.lease.Leases;
@@ -19,11 +20,13 @@ import org.keelfs.model.Attributes;
 final class KeptPages {
     private final Leases leases;
     private final FileStates states;
+    private final InodeReader reader;
     private final KernelCache kernel;
 
     KeptPages(VfsParts parts, KernelCache kernel) {
         this.leases = parts.leases();
         this.states = parts.states();
+        this.reader = parts.reader();
         this.kernel = kernel;
     }
 
@@ -32,10 +35,9 @@ final class KeptPages {
      *
      * @param forSize whether the kernel asks before a read or a seek, which show no times
      */
-    CachedAttributes forAttributes(CachedAttributes reply, boolean forSize) {
-        Attributes now = reply.attributes();
+    CachedAttributes forAttributes(Attributes now, boolean forSize) {
         if (!(states.ifPresent(now.inode()) instanceof FileState state)) {
-            return reply;
+            return cacheable(now);
         }
         OptionalLong told =
                 forSize && state.pages.mayExist()
@@ -43,7 +45,7 @@ final class KeptPages {
                         : OptionalLong.empty();
         if (told.isPresent()) {
             return told.getAsLong() == now.mtimeNs()
-                    ? reply
+                    ? cacheable(now)
                     : new CachedAttributes(withMtime(now, told.getAsLong()), 0);
         }
         if (!forSize && keptNs(state, now) != now.mtimeNs() && !state.inKernel.mayHaveOldSize()) {
@@ -52,7 +54,11 @@ final class KeptPages {
         } else {
             onTold(now);
         }
-        return reply;
+        return cacheable(now);
+    }
+
+    private CachedAttributes cacheable(Attributes now) {
+        return new CachedAttributes(now, reader.validNs(now));
     }
 
     /** Prepares a reply with a directory entry. The kernel asks again before it shows the time. */
