@@ -51,6 +51,7 @@ jvm_part() {
         put | get | ls | pack | layout) printf files ;;
         export | import | batch | restore) printf trees ;;
         csi) if [ "${2:-}" = serve ]; then printf csi; else printf cli; fi ;;
+        mirror) case "${2:-}" in run) printf mount ;; promote | demote) printf trees ;; *) printf cli ;; esac ;;
         # The server of a block device is a client that runs for long, as a mount is.
         block) if [ "${2:-}" = serve ]; then printf mount; else printf files; fi ;;
         *) printf cli ;;

@@ -117,6 +117,8 @@ function showFigures(view) {
   $('counts').textContent = [plural(inodes, 'inode'), plural(chunks, 'chunk'), plural(leases, 'lease'),
     ...(deletedChunksWaiting ? [`${plural(deletedChunksWaiting, 'deleted chunk')} waiting`] : [])].join(', ');
   $('backups').textContent = view.cluster.backups.summary;
+  $('mirrors').hidden = view.cluster.mirrors.length === 0;
+  $('mirrors').textContent = view.cluster.mirrors.map((each) => each.summary).join('. ');
   $('packs').hidden = packs.packs === 0;
   $('packs').textContent = `${bytes(Math.max(0, packs.savedBytes))} saved by ${plural(packs.packs, 'pack')}`;
   for (const kind of KINDS) {

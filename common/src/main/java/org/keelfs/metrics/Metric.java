@@ -66,6 +66,10 @@ public enum Metric {
     CLUSTER_SNAPSHOTS("keelfs_cluster_snapshots", "Snapshots of all volumes"),
     CLUSTER_FAILING_SCHEDULES(
             "keelfs_cluster_failing_schedules", "Snapshot schedules whose last attempt has failed"),
+    MIRROR_AGE(
+            "keelfs_mirror_age_seconds",
+            "Time since the copy of a mirrored volume was equal to its source",
+            "volume"),
     CLUSTER_PROBLEMS("keelfs_cluster_problems", "Problems reported by keelfs status; 0: healthy"),
     CLUSTER_HEALING(
             "keelfs_cluster_healing_chunks", "Chunks that are being copied to another node"),

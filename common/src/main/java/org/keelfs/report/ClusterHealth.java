@@ -230,6 +230,7 @@ public record ClusterHealth(StatusReply status) {
         addMembers(all);
         addSpace(all);
         all.addAll(SnapshotReport.problems(status));
+        all.addAll(MirrorReport.problems(status));
         all.addAll(ReplicationReport.problems(status));
         all.addAll(BackupReport.problems(status.getBackups()));
         status.getMountsList().forEach(mount -> all.addAll(concernsOf(mount)));

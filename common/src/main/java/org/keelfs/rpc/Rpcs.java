@@ -143,6 +143,8 @@ import org.keelfs.wire.proto.MetadataProto.UpgradeTurnReply;
 import org.keelfs.wire.proto.MetadataProto.UpgradeTurnRequest;
 import org.keelfs.wire.proto.MetadataProto.VolumeReply;
 import org.keelfs.wire.proto.MetadataProto.VolumeRequest;
+import org.keelfs.wire.proto.MirrorProto.MirrorReply;
+import org.keelfs.wire.proto.MirrorProto.MirrorRequest;
 import org.keelfs.wire.proto.NodeProto.SectorBatchReply;
 import org.keelfs.wire.proto.NodeProto.SectorBatchRequest;
 import org.keelfs.wire.proto.PackProto.BeginPackRequest;
@@ -828,6 +830,16 @@ public final class Rpcs {
                     SnapshotRequest.class,
                     SnapshotReply.class,
                     toMetadataServer(CLIENT, ADMIN, PERSON),
+                    WAITS_FOR_NODES);
+
+    /** Reads or changes the state of a volume's mirror. */
+    public static final Rpc<MirrorRequest, MirrorReply> MIRROR =
+            declare(
+                    254,
+                    "MIRROR",
+                    MirrorRequest.class,
+                    MirrorReply.class,
+                    toMetadataServer(CLIENT, ADMIN),
                     WAITS_FOR_NODES);
 
     /** Lists the snapshots of a volume. */

@@ -117,4 +117,15 @@ public interface SnapshotTables {
     void putSchedule(ScheduleRow row);
 
     void deleteSchedule(int volume);
+
+    /** The encoded state of a volume's mirror; empty if it has none. */
+    byte[] mirror(int volume);
+
+    /** Stores the state of a mirror, or deletes it and the policy if it is empty. */
+ void putMirror(int volume, byte[] state);
+
+ /** The encoded policy that a copy has received from its source; empty if it has none. */
+ byte[] mirrorPolicy(int volume);
+
+ void putMirrorPolicy(int volume, byte[] policy);
 }

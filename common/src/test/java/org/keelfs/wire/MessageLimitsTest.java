@@ -3,6 +3,7 @@ package org.keelfs.wire;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import org.keelfs.wire.proto.MirrorProto;
 import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import java.util.List;
@@ -34,7 +35,7 @@ class MessageLimitsTest {
                             RpcProto.getDescriptor(),
                             NodeProto.getDescriptor(),
                             AuditProto.getDescriptor(),
-                            QuotaProto.getDescriptor(),
+                            QuotaProto.getDescriptor(), MirrorProto.getDescriptor(),
                             MetadataProto.getDescriptor(),
                             PeopleProto.getDescriptor())
                     .flatMap(file -> file.getMessageTypes().stream())

@@ -23,6 +23,7 @@ import org.keelfs.cli.files.DuCommand;
 import org.keelfs.cli.files.GetCommand;
 import org.keelfs.cli.files.LsCommand;
 import org.keelfs.cli.files.PutCommand;
+import org.keelfs.cli.mirror.MirrorCommand;
 import org.keelfs.cli.mount.BenchCommand;
 import org.keelfs.cli.mount.JobCommand;
 import org.keelfs.cli.mount.MountCommand;
@@ -86,6 +87,7 @@ import picocli.CommandLine.Command;
             VersionsCommand.class,
             RestorePathCommand.class,
             WatchCommand.class,
+            MirrorCommand.class,
             PackCommand.class,
             LayoutCommand.class,
             BlockCommand.class,

@@ -19,7 +19,8 @@ final class CommandGroups {
                     new TaskGroup(
                             "Manage users and permissions", "user group role host access audit"),
                     new TaskGroup(
-                            "Keep and restore old versions", "snapshot versions restore watch"),
+                            "Keep and restore old versions",
+                            "snapshot versions restore watch mirror"),
                     new TaskGroup("Limit and save space", "du quota pack layout"),
                     new TaskGroup("Monitor", "status doctor dashboard top waits trace bench debug"),
                     new TaskGroup("Maintain and repair", "node metadata session heal fsck"),

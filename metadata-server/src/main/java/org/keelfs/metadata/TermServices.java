@@ -41,6 +41,7 @@ import org.keelfs.metadata.lock.table.LockTable;
 import org.keelfs.metadata.log.MetadataGroup;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
+import org.keelfs.metadata.service.MirrorWriters;
 import org.keelfs.metadata.nodes.ChunkSealer;
 import org.keelfs.metadata.nodes.MissedWriteTracker;
 import org.keelfs.metadata.nodes.NodeArrival;
@@ -70,6 +71,7 @@ import org.keelfs.metadata.service.SubmitService;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.snapshot.ChangeService;
 import org.keelfs.metadata.snapshot.DeviceFences;
+import org.keelfs.metadata.mirror.MirrorService;
 import org.keelfs.metadata.snapshot.SnapshotDeletions;
 import org.keelfs.metadata.snapshot.SnapshotMaker;
 import org.keelfs.metadata.snapshot.SnapshotScheduler;
@@ -177,6 +179,7 @@ final class TermServices {
     private final SubmitService submits;
     private final LogMarks marks;
     private final BackupHolds holds;
+    private final Narrowings narrowings;
     private final RpcHandler handler;
 
     /** Builds the services from the database alone. Waits for some commits. */
@@ -225,9 +228,11 @@ final class TermServices {
         submits = new SubmitService(context, gate, leases, epochs, fencer, ends, disk, incarnation);
         recoverSessions();
         addFormatSwitch(around.group());
-        marks = marks(settings, credentials, addUsers(settings, around.group(), credentials));
+        narrowings = new Narrowings(context, sessions, leases, devices::fenceAfter);
+        var users = addUsers(settings, around.group(), credentials);
+        marks = marks(settings, credentials, users);
 
-        holds = addSnapshots(layouts, audit, around, settings.backups());
+        holds = addSnapshots(layouts, audit, around, settings.backups(), users);
         var status =
                 new ClusterStatus(context, nodes, table, census, healer, sessions, disk, holds);
         var waits = new Blockers(table, lockTable, neighbours, sessions, clock);
@@ -280,7 +285,7 @@ final class TermServices {
                         credentials.authority(),
                         certificates::recordNew,
                         certificates::refuseRevoked);
-        var narrowings = new Narrowings(context, sessions, leases, devices::fenceAfter);
+
         var users =
                 new UserService(
                         context,
@@ -297,16 +302,22 @@ final class TermServices {
     }
 
     private BackupHolds addSnapshots(
-            Layouts layouts, AuditLog audit, Environment around, BackupHolds.Policy policy) {
+            Layouts layouts,
+            AuditLog audit,
+            Environment around,
+            BackupHolds.Policy policy,
+            UserService users) {
         Executor readers = around.readers();
         var maker = new SnapshotMaker(context, sessions, table, layouts, devices);
         var deletions = new SnapshotDeletions(context, maker);
         var scheduler =
                 new SnapshotScheduler(context, maker, deletions, audit, marks::hasHeardMost);
+        var snapshots = new SnapshotService(context, maker, deletions, scheduler, readers);
+        add(snapshots::addTo, deletions::tick, scheduler::tick);
+        var writers = new MirrorWriters(log, sessions, leases);
         add(
-                new SnapshotService(context, maker, deletions, scheduler, readers)::addTo,
-                deletions::tick,
-                scheduler::tick);
+                new MirrorService(context, writers, narrowings, users::enforceLosses, snapshots)
+                        ::addTo);
         add(
                 new ChangeService(log, maker, submits.watches(), readers)::addTo,
                 submits.watches()::tick);

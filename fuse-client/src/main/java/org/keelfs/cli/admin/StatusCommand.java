@@ -17,6 +17,7 @@ import org.keelfs.report.BackupReport;
 import org.keelfs.report.ClusterHealth;
 import org.keelfs.report.ClusterReport;
 import org.keelfs.report.MembersReport;
+import org.keelfs.report.MirrorReport;
 import org.keelfs.report.PackReport;
 import org.keelfs.report.QuotaReport;
 import org.keelfs.report.ReplicationReport;
@@ -136,6 +137,9 @@ public final class StatusCommand implements Callable<Integer> {
             System.out.println(PackReport.of(status).line());
         }
         SnapshotReport.lines(status).forEach(System.out::println);
+        MirrorReport.of(status).stream()
+                .filter(MirrorReport::healthy)
+                .forEach(each -> System.out.println(each.summary()));
         UpgradeReport.of(status).forEach(each -> System.out.println(each.summary()));
         SessionReport.lines(status).forEach(System.out::println);
         ReplicationReport.lines(status).forEach(System.out::println);

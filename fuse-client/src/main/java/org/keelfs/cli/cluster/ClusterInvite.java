@@ -13,7 +13,6 @@ import org.keelfs.base.Plural;
 import org.keelfs.cli.admin.BackupKeyOption;
 import org.keelfs.cli.admin.HostPrivilegeOptions;
 import org.keelfs.cli.host.InstallPaths;
-import org.keelfs.cli.host.JoinClient;
 import org.keelfs.cli.host.PasswordFile;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
@@ -31,11 +30,7 @@ import org.keelfs.join.JoinToken;
 import org.keelfs.report.MembersReport;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcStatus;
-import org.keelfs.rpc.Rpcs;
-import org.keelfs.security.tls.PeerIdentity;
-import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.proto.MetadataProto.InviteRequest;
-import org.keelfs.wire.proto.MetadataProto.MetadataMember;
 import org.keelfs.wire.proto.MetadataProto.RightsValue;
 import org.keelfs.wire.proto.MetadataProto.RoleValue;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
@@ -270,19 +265,6 @@ final class ClusterInvite implements Callable<Integer> {
                 System.err.println("the token carries no password: " + e.getMessage());
             }
         }
-        List<MetadataMember> members =
-                server.callOrThrow(Rpcs.INVITE, request.build()).getMembersList();
-        if (members.size() == 1 && server.view().getGroup().isEmpty()) {
-            // A single server may listen on all addresses.
-            members =
-                    members.stream()
-                            .map(each -> each.toBuilder().setHost(server.host()).build())
-                            .toList();
-        }
-        String authority = PeerIdentity.fingerprintOf(TlsIdentity.readCertificate(admin.ca()));
-        var token =
-                new JoinToken(
-                        members.stream().map(JoinClient::joinPortOf).toList(), authority, secret);
-        return token.encoded();
+        return Invitations.register(server, admin, request, secret).encoded();
     }
 }

@@ -55,6 +55,7 @@ import org.keelfs.wire.proto.MetadataProto.TestAlertRequest;
 import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
 import org.keelfs.wire.proto.MetadataProto.VolumeReply;
 import org.keelfs.wire.proto.MetadataProto.VolumeRequest;
+import org.keelfs.wire.proto.MirrorProto.MirrorRequest;
 import org.keelfs.wire.proto.PeopleProto.ChangePeopleReply;
 import org.keelfs.wire.proto.PeopleProto.ChangePeopleRequest;
 import org.keelfs.wire.proto.PeopleProto.WhoAmIReply;
@@ -401,7 +402,10 @@ public final class AdminConnection implements AutoCloseable {
             throws InterruptedException {
         // A change of permissions first lets the affected mounts store their changes.
         boolean waitsForMounts = rpc == Rpcs.CHANGE_PEOPLE || rpc == Rpcs.CHANGE_KEYS;
-        return call(rpc, request, (waitsForMounts ? 2 : 1) * CALL_TIMEOUT_MS);
+        // So does a step of a mirror, in up to three rounds.
+        boolean isStep =
+                request instanceof MirrorRequest step && !step.hasRead() && !step.hasReport();
+        return call(rpc, request, (isStep ? 4 : waitsForMounts ? 2 : 1) * CALL_TIMEOUT_MS);
     }
 
     /**

@@ -295,7 +295,8 @@ public final class VolumeSession implements AutoCloseable {
         }
     }
 
-    private VolumeSession(ClientStack stack) throws IOException {
+    /** Takes over an open client. */
+    public VolumeSession(ClientStack stack) throws IOException {
         this.stack = stack;
         int pid = Math.toIntExact(ProcessHandle.current().pid());
         this.call = new Call(caller(), pid, Integer.parseInt(ownStatus("Umask"), 8), true);

@@ -32,7 +32,7 @@ import picocli.CommandLine.Parameters;
                     + " depends only on the changes.",
             "A renamed directory is one change. The lines have no particular order."
         })
-final class DiffCommand implements Callable<Integer> {
+public final class DiffCommand implements Callable<Integer> {
     @Mixin VolumeSession.Options options = new VolumeSession.Options();
 
     @Parameters(index = "0", paramLabel = "OLDER", description = "Name of a snapshot.")
@@ -93,7 +93,8 @@ final class DiffCommand implements Callable<Integer> {
         return ExitCode.OK;
     }
 
-    private static void print(InodeChange change) {
+    /** Prints the lines of one change. */
+    public static void print(InodeChange change) {
         List<String> before = texts(change, change.before());
         List<String> after = texts(change, change.after());
         if (change.moved() || before.isEmpty() || after.isEmpty()) {

@@ -24,6 +24,7 @@ import org.keelfs.cli.session.UnitOptions;
 import org.keelfs.config.SecretFile;
 import org.keelfs.crypto.Keyring;
 import org.keelfs.crypto.MasterKey;
+import org.keelfs.schema.VolumeRow;
 import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
 import org.keelfs.wire.proto.MetadataProto.VolumeRequest;
 import picocli.CommandLine.Command;
@@ -176,6 +177,22 @@ public final class VolumeCommand {
                         "the password of %s is in %s: keep a copy, and give it to the hosts that mount the volume%n",
                         name, own);
             }
+        }
+    }
+
+    /**
+     * Creates an ordinary volume with the default settings and its own password, unless it exists.
+     */
+    public static void createIfMissing(AdminOptions admin, AdminConnection server, String name)
+            throws IOException, InterruptedException {
+        if (!server.ordinaryVolumes().contains(name)) {
+            var command = new Create();
+            command.admin = admin;
+            command.name = name;
+            command.create(
+                    server,
+                    volume(name, VolumeRow.SAFE_REPLICAS, CHUNK_MIB, Owner.ofThisProcess()),
+                    null);
         }
     }
 

@@ -12,6 +12,7 @@ import org.keelfs.client.restart.MountRecord;
  *     the mount
  * @param resumable whether the server should suspend the session instead of evicting it
  * @param record keeps the session for a successor
+ * @param mirrorTurn the turn in which the session writes the copy of a mirror, or 0
  */
 public record SessionConfig(
         String volume,
@@ -19,4 +20,5 @@ public record SessionConfig(
         long operationTimeoutMs,
         long leaseMarginMs,
         boolean resumable,
-        MountRecord record) {}
+        MountRecord record,
+        long mirrorTurn) {}

@@ -102,6 +102,7 @@ final class SessionOpener {
                 OpenSessionRequest.newBuilder()
                         .setVolume(config.volume())
                         .setVolumeId(volumeId)
+                        .setMirrorTurn(config.mirrorTurn())
                         .setMountId(ByteString.copyFrom(mountId))
                         .setReplacesPredecessor(true)
                         .build();

@@ -163,6 +163,7 @@ public final class ClientStack implements AutoCloseable {
             ClientKind kind,
             String directory,
             AdapterParts adapter,
+            long mirrorTurn,
             Deque<Runnable> closers)
             throws IOException {
         this.config = config;
@@ -187,7 +188,7 @@ public final class ClientStack implements AutoCloseable {
                         request -> request.fail(RpcStatus.BUSY, "the mount starts"));
         this.leader = newFinder(request -> incoming.get().onRequest(request));
         this.control = leader.side();
-        this.session = newSession(kind, adapter, incoming::set);
+        this.session = newSession(kind, adapter, mirrorTurn, incoming::set);
         leader.onNewLeader(session::onServerChanged);
         closers.push(session::close);
         long timeoutMs = config.timeoutMs(kind);
@@ -289,7 +290,7 @@ public final class ClientStack implements AutoCloseable {
     }
 
     private MetadataSession newSession(
-            ClientKind kind, AdapterParts adapter, Consumer<RpcHandler> incoming) {
+            ClientKind kind, AdapterParts adapter, long mirrorTurn, Consumer<RpcHandler> incoming) {
         var progress = new PauseDetector(transport.progress(), System::nanoTime);
         var _ =
                 timer.scheduleWithFixedDelay(
@@ -301,7 +302,8 @@ public final class ClientStack implements AutoCloseable {
                         config.timeoutMs(kind),
                         config.leaseMarginMs(),
                         kind == ClientKind.DAEMON && !adapter.isSuccessor(),
-                        adapter.record());
+                        adapter.record(),
+                        mirrorTurn);
         return new MetadataSession(
                 sessionConfig,
                 new Events(),
@@ -339,10 +341,28 @@ public final class ClientStack implements AutoCloseable {
      */
     public static ClientStack open(
             MountConfig config, ClientKind kind, String directory, AdapterParts adapter) {
+        return open(config, kind, directory, adapter, 0);
+    }
+
+    /**
+     * Opens a client for a mirror.
+     *
+     * @param turn the turn in which it writes the copy, or 0 if it only reads
+     */
+    public static ClientStack openForMirror(MountConfig config, ClientKind kind, long turn) {
+        return open(config, kind, "(mirror)", AdapterParts.none(), turn);
+    }
+
+    private static ClientStack open(
+            MountConfig config,
+            ClientKind kind,
+            String directory,
+            AdapterParts adapter,
+            long mirrorTurn) {
         var closers = new ArrayDeque<Runnable>();
         ClientStack stack = null;
         try {
-            stack = new ClientStack(config, kind, directory, adapter, closers);
+            stack = new ClientStack(config, kind, directory, adapter, mirrorTurn, closers);
             stack.startTasks(adapter.jobs());
             return stack;
         } catch (IOException e) {

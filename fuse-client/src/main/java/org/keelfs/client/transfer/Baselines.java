@@ -72,6 +72,11 @@ final class Baselines {
         this.prefix = "keelfs-import-" + tree.top().value() + "-";
     }
 
+    /** The baseline that consists of this snapshot. */
+    static String of(String snapshot) {
+        return SNAPSHOT + snapshot;
+    }
+
     static boolean isSnapshot(String baseline) {
         return baseline.startsWith(SNAPSHOT);
     }

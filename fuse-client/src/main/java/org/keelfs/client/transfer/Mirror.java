@@ -143,6 +143,20 @@ final class Mirror {
         return false;
     }
 
+    /**
+     * Makes the directory equal to one of its own snapshots, whatever its state says.
+     *
+     * @param snapshot the id by which streams name these contents
+     */
+    void resetTo(String snapshot, String ownName) {
+        baseline = Baselines.of(ownName);
+        if (baselines.findChange(baseline) == null) {
+            complete(snapshot, baseline);
+        } else {
+            rollBack(snapshot);
+        }
+    }
+
     private void load() {
         for (String line : stored().lines().skip(1).toList()) {
             // An escaped path has no space.

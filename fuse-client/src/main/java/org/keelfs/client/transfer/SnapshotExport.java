@@ -69,7 +69,7 @@ public final class SnapshotExport {
      * Returns a unique id for a snapshot, because its name can be reused. The birth time of the
      * root distinguishes volumes, and the root's inode number distinguishes their snapshots.
      */
-    private String idOf(String snapshot) {
+    public String idOf(String snapshot) {
         Attributes root = rootOf(snapshot);
         return "%s/%x-%x"
                 .formatted(

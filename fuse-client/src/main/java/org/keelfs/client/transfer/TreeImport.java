@@ -68,6 +68,19 @@ public final class TreeImport {
         report.requireComplete();
     }
 
+    /**
+     * Restores the directory from a snapshot of its own volume, and marks it as a copy of the
+     * snapshot that has this {@linkplain SnapshotExport#idOf id} and the same contents.
+     */
+    public void resetTo(String id, String ownName) {
+        mirror(target(), Set.of(ImportOption.ROLLBACK)).resetTo(id, ownName);
+    }
+
+    /** Removes the mark and the snapshots that imports have left. */
+    public void forget() {
+        mirror(target(), Set.of()).forget();
+    }
+
     private Mirror mirror(Volume tree, Set<ImportOption> options) {
         return new Mirror(
                 tree, new Baselines(client, tree, to, report, workers), options, sync, report);

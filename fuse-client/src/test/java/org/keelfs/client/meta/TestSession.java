@@ -39,7 +39,7 @@ public final class TestSession implements AutoCloseable {
             Clock clock) {
         var config =
                 new SessionConfig(
-                        "v", new byte[16], timeoutMs, LEASE_MARGIN_MS, false, MountRecord.NONE);
+                        "v", new byte[16], timeoutMs, LEASE_MARGIN_MS, false, MountRecord.NONE, 0);
         session =
                 new MetadataSession(
                         config, listener, _ -> server, side, progress, clock, timer, threads);

@@ -63,7 +63,8 @@ final class LightSession implements SessionListener, AutoCloseable {
                                 120_000,
                                 2_000,
                                 false,
-                                MountRecord.NONE),
+                                MountRecord.NONE,
+                                0),
                         this,
                         handler -> {
                             incoming.complete(handler);

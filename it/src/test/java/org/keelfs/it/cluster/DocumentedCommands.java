@@ -1,6 +1,7 @@
 package org.keelfs.it.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import java.io.IOException;
@@ -36,6 +37,13 @@ final class DocumentedCommands {
         assertEquals(1, found.size(), text + " is in " + found);
         left.remove(found.getFirst());
         return found.getFirst();
+    }
+
+    /** Like {@link #take}, for a command with which others begin. */
+    String takeWhole(String command) {
+        assertTrue(commands.contains(command), command);
+        left.remove(command);
+        return command;
     }
 
     /** Runs that command on a host, and returns its output. */

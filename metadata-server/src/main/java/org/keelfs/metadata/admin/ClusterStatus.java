@@ -16,6 +16,7 @@ import org.keelfs.metadata.heal.Healer;
 import org.keelfs.metadata.lease.table.LeaseTable;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
+import org.keelfs.metadata.users.MirrorRows;
 import org.keelfs.metadata.nodes.NodeReport;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.metadata.nodes.ReplicaCensus;
@@ -154,6 +155,8 @@ public final class ClusterStatus {
         addSpace(reply, withMounts, now);
         if (withMounts) {
             addForAdministrators(reply, now);
+            long nowMs = clock.wallNs() / 1_000_000;
+            reply.addAllMirrors(log.read(tables -> MirrorRows.all(tables, nowMs)));
         }
         return reply.build();
     }

@@ -40,6 +40,7 @@ import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionRequest;
 import org.keelfs.wire.proto.MetadataProto.RenewRequest;
 import org.keelfs.wire.proto.MetadataProto.VolumeRequest;
+import org.keelfs.wire.proto.MirrorProto.MirrorRequest;
 import org.keelfs.wire.proto.PackProto.CommitPackReply;
 import org.keelfs.wire.proto.PackProto.CommitPackRequest;
 import org.keelfs.wire.proto.PackProto.OpenPackRequest;
@@ -88,6 +89,7 @@ public final class AuditedCalls {
                     CommitPackRequest _ ->
                     true;
             case VolumeRequest r -> !r.hasCreate();
+            case MirrorRequest r -> r.hasRead() || r.hasReadPolicy() || r.hasReport() || r.hasSettle() || r.hasCommit();
             case FsckRequest r -> r.getRun() != 0;
             case DiffRequest r -> r.getAfter() != 0;
             case WatchRequest r -> r.getRing() != 0;

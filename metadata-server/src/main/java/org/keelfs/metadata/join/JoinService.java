@@ -203,6 +203,12 @@ public final class JoinService {
         if (hostname.length() > HOST_CHARS_MAX || !hostname.matches("[A-Za-z0-9][A-Za-z0-9-]*")) {
             throw new IOException("a host has a name of letters, digits and dashes");
         }
+        if (request.getMirror() == invitation.getMirrorAccount().isEmpty()) {
+            throw new IOException(
+                    request.getMirror()
+                            ? "this token is not for a mirror; `keelfs mirror invite` prints one"
+                            : "this token is for `keelfs mirror add`");
+        }
         boolean server = !request.getMetadataKey().isEmpty();
         if (!request.getAdminKey().isEmpty() && !server) {
             throw new IOException("only the host of a new metadata server gets an administrator");
@@ -292,9 +298,11 @@ public final class JoinService {
          */
         private ByteString certifyClient(String host, InviteRequest invitation, ByteString key)
                 throws IOException {
-            String name = freeName(host + "-client");
-            String account = "";
-            if (invitation.hasRights()) {
+            String account = invitation.getMirrorAccount();
+            String name = freeName(host + (account.isEmpty() ? "-client" : "-mirror"));
+            if (!account.isEmpty()) {
+                hosts.add(new HostRow(name, account, SessionPrivileges.ROOT));
+            } else if (invitation.hasRights()) {
                 account = Accounts.randomAccount();
                 hosts.add(new HostRow(name, account, privilegesOf(invitation)));
             }

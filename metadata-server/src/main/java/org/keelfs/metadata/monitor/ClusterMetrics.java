@@ -13,6 +13,7 @@ import org.keelfs.report.ClusterReport;
 import org.keelfs.report.ClusterReport.MountSummary;
 import org.keelfs.report.ClusterReport.Operations;
 import org.keelfs.report.ClusterReport.Waiting;
+import org.keelfs.report.MirrorReport;
 import org.keelfs.report.PackReport;
 import org.keelfs.report.SpaceReport;
 import org.keelfs.wire.proto.MetadataProto.MemberStatus;
@@ -61,6 +62,11 @@ public record ClusterMetrics(Monitor monitor) {
         meters.gauge(
                 Metric.CLUSTER_FAILING_SCHEDULES,
                 () -> monitor.status().getSnapshots().getFailing());
+        meters.gauges(
+                Metric.MIRROR_AGE,
+                () ->
+                        MirrorReport.of(monitor.status()).stream()
+                                .map(each -> new Sample(each.ageSeconds(), each.volume())));
         meters.gauge(Metric.METADATA_LEADER, () -> 1);
         meters.gauges(
                 Metric.MEMBER_UP,

@@ -20,6 +20,7 @@ import org.keelfs.metadata.lease.table.LeaseState;
 import org.keelfs.metadata.log.CallReplies;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
+import org.keelfs.metadata.users.MirrorRows;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
@@ -33,6 +34,7 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.SessionId;
 import org.keelfs.model.SessionPrivileges;
+import org.keelfs.model.VolumeRole;
 import org.keelfs.namespace.Suspensions;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcPeer;
@@ -95,6 +97,7 @@ public final class SessionService {
     private final ServerDisk disk;
     private final NodeTable nodes;
     private final long incarnation;
+    private final MirrorWriters mirrors;
 
     /**
      * The parameters that a mount receives when it opens a session. Times are in milliseconds.
@@ -123,6 +126,7 @@ public final class SessionService {
         this.layouts = layouts;
         this.disk = disk;
         this.incarnation = terms.incarnation();
+        this.mirrors = new MirrorWriters(log, sessions, leases);
     }
 
     void open(RpcRequest rpc, OpenSessionRequest request) {
@@ -167,7 +171,7 @@ public final class SessionService {
                         .thenRunAsync(
                                 () -> {
                                     if (alive.isEmpty()) {
-                                        replace(rpc, request, before);
+                                        replace(rpc, request, volume.id(), before);
                                     } else {
                                         refuseCopy(rpc, alive.iterator().next());
                                     }
@@ -211,11 +215,18 @@ public final class SessionService {
                         .build());
     }
 
-    private void replace(RpcRequest rpc, OpenSessionRequest request, List<Session> before) {
+    private void replace(
+            RpcRequest rpc, OpenSessionRequest request, int volume, List<Session> before) {
         var _ =
                 ends.replace(before, leases)
-                        .thenComposeAsync(_ -> record(rpc, request), executor)
-                        .thenAcceptAsync(opened -> reply(rpc, opened, admit(rpc, opened)), executor)
+                        .thenComposeAsync(_ -> record(rpc, request, volume), executor)
+                        .thenAcceptAsync(
+                                opened ->
+                                        reply(
+                                                rpc,
+                                                opened,
+                                                admit(rpc, opened, request.getMirrorTurn())),
+                                executor)
                         .exceptionallyAsync(failure -> refuse(rpc, failure), executor);
     }
 
@@ -233,7 +244,10 @@ public final class SessionService {
     }
 
     private CompletableFuture<OpenSessionTransaction.NewSession> record(
-            RpcRequest rpc, OpenSessionRequest request) {
+            RpcRequest rpc, OpenSessionRequest request, int volume) {
+        if (request.getMirrorTurn() != 0) {
+            mirrors.makeWay(volume, rpc.peer().identity().account(), request.getMirrorTurn());
+        }
         ByteString subject = rpc.peer().subject();
         if (!sessions.reserve(subject)) {
             freeCapacity(subject);
@@ -276,7 +290,7 @@ public final class SessionService {
         }
     }
 
-    private Session admit(RpcRequest rpc, OpenSessionTransaction.NewSession opened) {
+    private Session admit(RpcRequest rpc, OpenSessionTransaction.NewSession opened, long turn) {
         SessionId id = opened.session().id();
         leases.open(id);
         if (opened.session().privileges().isUnprivileged()) {
@@ -285,7 +299,11 @@ public final class SessionService {
         Session session = sessions.add(opened.session());
         sessions.release(session.subject());
         SessionPrivileges present = privilegesOf(rpc, opened.volume());
-        if (present == null || !present.includes(session.privileges())) {
+        boolean hasLostTurn =
+                turn != 0
+                        && !mirrors.hasTurn(
+                                session.volume(), rpc.peer().identity().account(), turn);
+        if (present == null || !present.includes(session.privileges()) || hasLostTurn) {
             // The permissions changed after the session's row was written, and the scan for
             // sessions that lost permissions may already have finished.
             leases.evictNow(id, "it has lost a permission");
@@ -317,6 +335,7 @@ public final class SessionService {
                         .setDiskFull(disk.isFull())
                         .addAllRevokedNodes(nodes.revocations())
                         .setHasQuotas(hasQuotas(session))
+                        .setShownRoot(shownRoot(session))
                         .setRenewMs(terms.renewMs())
                         .setServerTimeMs(serverTimeMs())
                         .setVolume(Wire.encode(opened.volume()))
@@ -467,6 +486,7 @@ public final class SessionService {
         var reply =
                 RenewReply.newBuilder()
                         .setHasQuotas(hasQuotas(session))
+                        .setShownRoot(shownRoot(session))
                         .setKeys(newestKeys(rpc, session, request.getReport().getKeyGeneration()))
                         .setServerTimeMs(serverTimeMs())
                         .setDiskFull(disk.isFull())
@@ -492,6 +512,12 @@ public final class SessionService {
                 .filter(node -> nodes.isAlive(node, nowNs))
                 .map(node -> nodes.describe(node, SignedCapability.getDefaultInstance(), nowNs))
                 .toList();
+    }
+
+    private long shownRoot(Session session) {
+        return session.announced().role() == VolumeRole.READER
+                ? log.read(tables -> MirrorRows.shownRoot(tables, session.volume()))
+                : 0;
     }
 
     private boolean hasQuotas(Session session) {

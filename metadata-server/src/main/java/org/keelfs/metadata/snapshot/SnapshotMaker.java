@@ -169,7 +169,7 @@ public final class SnapshotMaker {
      * Fails with BUSY until all have. A command that does not respond holds nothing up, because it
      * has promised nothing yet.
      */
-    CompletableFuture<?> storeChanges(int volume) {
+    public CompletableFuture<?> storeChanges(int volume) {
         requireReclaimed();
         requireAllResponsive(session -> session.volume() == volume);
         List<String> unsynced = new ArrayList<>();

@@ -18,6 +18,7 @@ import org.keelfs.metadata.audit.AuditLog;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.log.Transaction;
+import org.keelfs.metadata.users.MirrorRows;
 import org.keelfs.namespace.Restores;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcStatus;
@@ -25,6 +26,8 @@ import org.keelfs.schema.ScheduleRow;
 import org.keelfs.schema.SnapshotRow;
 import org.keelfs.schema.Tables;
 import org.keelfs.schema.VolumeRow;
+import org.keelfs.wire.proto.MirrorProto.MirrorRole;
+import org.keelfs.wire.proto.MirrorProto.MirrorState;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -152,7 +155,7 @@ public final class SnapshotScheduler {
      *
      * @param keep the schedule, or null to remove it and keep its snapshots
      */
-    CompletableFuture<Integer> set(int volume, @Nullable String keep) {
+    public CompletableFuture<Integer> set(int volume, @Nullable String keep) {
         return log.submitSynced(new SetScheduleTransaction(volume, keep))
                 .whenCompleteAsync(
                         (_, failure) -> {
@@ -179,6 +182,7 @@ public final class SnapshotScheduler {
                                                 && each.getValue()
                                                         .schedule()
                                                         .isDue(each.getValue().last(), nowMs))
+                        .filter(each -> !isCopy(each.getKey()))
                         .sorted(
                                 Comparator.comparingLong(
                                         each -> each.getValue().notBeforeNs() - nowNs))
@@ -186,26 +190,46 @@ public final class SnapshotScheduler {
                         .limit(RUNNING_MAX - running.size())
                         .toList();
         if (!due.isEmpty() && mayBegin.getAsBoolean() && !log.read(Restores::isPending)) {
-            due.forEach(this::begin);
+            due.forEach(
+                    volume -> {
+                        var _ = begin(volume);
+                    });
         }
     }
 
-    private void begin(int volume) {
+    /** The live tree of a copy is complete only at the end of a round. */
+    private boolean isCopy(int volume) {
+        MirrorState mirror = log.read(tables -> MirrorRows.of(tables, volume));
+        return MirrorRows.isBeingWritten(mirror) || mirror.getRole() == MirrorRole.MIRROR_REHEARSAL;
+    }
+
+    /** Takes the snapshot of a copy if one is due. The result never fails. */
+    public CompletableFuture<?> onCopyComplete(int volume) {
+        boolean isDue =
+                volumes.get(volume) instanceof ScheduledVolume scheduled
+                        && scheduled
+                                .schedule()
+                                .isDue(scheduled.last(), context.clock().wallNs() / 1_000_000);
+        return isDue && !running.contains(volume) && !log.read(Restores::isPending)
+                ? begin(volume).handle((_, _) -> true)
+                : CompletableFuture.completedFuture(true);
+    }
+
+    private CompletableFuture<?> begin(int volume) {
         running.add(volume);
-        var _ =
-                CompletableFuture.completedFuture(volume)
-                        .thenCompose(_ -> maker.create(volume, "", new byte[0], true))
-                        .whenCompleteAsync(
-                                (made, failure) -> {
-                                    running.remove(volume);
-                                    if (failure == null) {
-                                        onMade(volume, made);
-                                    } else if (!(Futures.cause(failure) instanceof RpcException e
-                                            && e.status() == RpcStatus.BUSY)) {
-                                        onFailed(volume, Futures.cause(failure));
-                                    }
-                                },
-                                context.executor());
+        return CompletableFuture.completedFuture(volume)
+                .thenCompose(_ -> maker.create(volume, "", new byte[0], true))
+                .whenCompleteAsync(
+                        (made, failure) -> {
+                            running.remove(volume);
+                            if (failure == null) {
+                                onMade(volume, made);
+                            } else if (!(Futures.cause(failure) instanceof RpcException e
+                                    && e.status() == RpcStatus.BUSY)) {
+                                onFailed(volume, Futures.cause(failure));
+                            }
+                        },
+                        context.executor());
     }
 
     /**

@@ -10,6 +10,7 @@ import org.keelfs.base.Plural;
 import org.keelfs.metadata.log.CallReplies;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
+import org.keelfs.metadata.users.MirrorRows;
 import org.keelfs.metadata.users.Accounts;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
@@ -55,7 +56,7 @@ public record SnapshotService(
      *
      * @param caller the caller's identity, or null for an administrator
      */
-    static VolumeRow visible(Tables tables, @Nullable PeerIdentity caller, String name) {
+    public static VolumeRow visible(Tables tables, @Nullable PeerIdentity caller, String name) {
         return tables.volumes().stream()
                 .filter(
                         row ->
@@ -82,14 +83,16 @@ public record SnapshotService(
     }
 
     private CompletableFuture<SnapshotReply> change(RpcRequest rpc, SnapshotRequest request) {
+        PeerIdentity caller = rpc.peer().identity();
         VolumeRow volume =
                 context.log()
                         .read(
-                                tables ->
-                                        managed(
-                                                tables,
-                                                rpc.peer().identity(),
-                                                request.getVolume()));
+                                tables -> {
+                                    VolumeRow found = managed(tables, caller, request.getVolume());
+                                    MirrorRows.requireAllowed(
+                                            tables, found.id(), caller.account(), request);
+                                    return found;
+                                });
         return switch (request.getActionCase()) {
             case CREATE ->
                     maker.create(

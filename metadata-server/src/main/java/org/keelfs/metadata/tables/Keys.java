@@ -50,6 +50,8 @@ final class Keys {
     static final byte LAYERS = 81;
     static final byte BACKUPS = 82;
     static final byte SCHEDULE = 85;
+    static final byte MIRROR = 86;
+ static final byte MIRROR_POLICY = 87;
 
     private Keys() {}
 

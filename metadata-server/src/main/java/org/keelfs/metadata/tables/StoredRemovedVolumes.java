@@ -83,6 +83,8 @@ record StoredRemovedVolumes(KeySpace keys) implements RemovedVolumeTables {
     public void begin(VolumeRow volume) {
         keys.delete(Family.CLUSTER, Keys.of(Keys.VOLUME, volume.id()));
         keys.delete(Family.CLUSTER, Keys.of(Keys.SCHEDULE, volume.id()));
+        keys.delete(Family.CLUSTER, Keys.of(Keys.MIRROR, volume.id()));
+keys.delete(Family.CLUSTER, Keys.of(Keys.MIRROR_POLICY, volume.id()));
         put(RemovedVolumeRow.of(volume));
         var users = new StoredUsers(keys);
         users.members(volume.id())

@@ -56,6 +56,10 @@ public final class Accounts {
 
     /** The permissions of a certificate's holder in a volume, or null if it has none. */
     public @Nullable SessionPrivileges privilegesOf(PeerIdentity holder, VolumeRow volume) {
+        return MirrorRows.limit(tables, volume.id(), holder.account(), grantedTo(holder, volume));
+    }
+
+    private @Nullable SessionPrivileges grantedTo(PeerIdentity holder, VolumeRow volume) {
         if (holder.role() == Role.PERSON) {
             UserRow userRow = userRowOf(holder);
             return userRow == null ? null : privilegesOf(userRow, volume);
@@ -120,7 +124,7 @@ public final class Accounts {
      * The highest role of the user or any of the user's groups, with the user's ids. Returns null
      * if there is no role.
      */
-    @Nullable SessionPrivileges privilegesOf(UserRow userRow, VolumeRow volume) {
+    public @Nullable SessionPrivileges privilegesOf(UserRow userRow, VolumeRow volume) {
         MemberRow member = memberOf(userRow, volume);
         VolumeRole highest = member == null ? roleOf(userRow.name(), volume) : member.role();
         IntStream.Builder gids = IntStream.builder().add(userRow.uid());

@@ -7,13 +7,16 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.model.SessionId;
 import org.keelfs.model.SessionPrivileges;
+import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcPeer;
+import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.SessionRow;
 import org.keelfs.wire.proto.SnapshotProto.SyncMountReply;
@@ -75,27 +78,54 @@ public final class Narrowings {
         return done;
     }
 
+    /**
+     * Makes a mount give up all other permissions, without enforcing that. Completes when the mount
+     * has stored all changes that it has accepted, and otherwise fails with BUSY.
+     */
+    public CompletableFuture<Boolean> announce(Session session, SessionPrivileges left) {
+        session.announce(left);
+        return sync(session)
+                .thenApplyAsync(
+                        reply -> {
+                            boolean isStored =
+                                    reply != null && reply.getNarrowed() && !reply.getIncomplete();
+                            if (!isStored && leases.isOpen(session.id())) {
+                                throw new RpcException(
+                                        RpcStatus.BUSY,
+                                        session.description() + " has not stored all its changes");
+                            }
+                            return true;
+                        },
+                        context.executor());
+    }
+
     /** Completes with whether the mount follows, now or when it next renews its session. */
     private CompletableFuture<Boolean> askToSync(Session session) {
         boolean comesBack = leases.table().isResumable(session.id());
+        return sync(session)
+                .thenApply(reply -> reply == null ? comesBack : reply.getNarrowed())
+                .exceptionally(_ -> false);
+    }
+
+    /** Completes with the mount's reply, or with null if there is none. */
+    private CompletableFuture<@Nullable SyncMountReply> sync(Session session) {
         RpcPeer peer = session.peer();
         if (peer == null || leases.table().isSuspended(session.id())) {
-            return CompletableFuture.completedFuture(comesBack);
+            return CompletableFuture.completedFuture(null);
         }
         var request = SyncMountRequest.newBuilder().setNarrows(true).build();
         return peer.call(Rpcs.SYNC_MOUNT, request, List.of(), SYNC_TIMEOUT_MS)
                 .handle(
                         (reply, _) -> {
                             if (reply == null) {
-                                return comesBack;
+                                return null;
                             }
                             try {
-                                return reply.decode(SyncMountReply.parser()).getNarrowed();
+                                return reply.decode(SyncMountReply.parser());
                             } finally {
                                 reply.release();
                             }
-                        })
-                .exceptionally(_ -> false);
+                        });
     }
 
     /** Evicts a session at once. Completes with true. */

@@ -68,12 +68,18 @@ final class RevokedPrivileges {
     }
 
     private @Nullable SessionPrivileges currentPrivileges(Session session) {
+        String account = hosts.get(session.subject()) instanceof HostRow host ? host.account() : "";
+        return MirrorRows.limit(tables, session.volume(), account, granted(session));
+    }
+
+    private @Nullable SessionPrivileges granted(Session session) {
         if (!session.privileges().isLoggedInUser()) {
             HostRow host = hosts.get(session.subject());
             if (host != null) {
                 return host.privileges();
             }
-            return session.privileges().isUnprivileged() ? null : SessionPrivileges.ROOT;
+            // Only the role root has uid 0, unless a mirror has made its volume read-only.
+            return session.privileges().hasUid(0) ? SessionPrivileges.ROOT : null;
         }
         UserRow userRow = persons.get(session.subject());
         VolumeRow volume = tables.volume(session.volume());

@@ -1,5 +1,6 @@
 package org.keelfs.metadata.users;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.List;
@@ -121,8 +122,9 @@ public final class UserService {
      * Narrows or evicts the sessions that have lost a permission. An earlier leader may have failed
      * to do that after a change.
      */
-    public void enforceLosses() {
-        var _ = enforceLosses(ChangePeopleRequest.getDefaultInstance());
+    @CanIgnoreReturnValue
+    public CompletableFuture<?> enforceLosses() {
+        return enforceLosses(ChangePeopleRequest.getDefaultInstance());
     }
 
     /** A node has brought back revocations that the tables had lost. */

@@ -1,0 +1,289 @@
+package org.keelfs.cli.mirror;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Objects;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.base.Futures;
+import org.keelfs.base.Poll;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.session.VolumeSession;
+import org.keelfs.rpc.RpcException;
+import org.keelfs.wire.proto.MirrorProto.MirrorRequest;
+import org.keelfs.wire.proto.MirrorProto.MirrorRole;
+import org.keelfs.wire.proto.MirrorProto.MirrorState;
+import org.keelfs.wire.proto.MirrorProto.MirrorWish;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The loop of a mirror process. It reports to both sites, reads their states, and takes the one
+ * step that these call for. Long steps run on another thread, so that the reports go on. It keeps
+ * nothing that a successor would need. Used by one thread.
+ */
+final class MirrorAgent {
+    private static final Logger LOG = LoggerFactory.getLogger(MirrorAgent.class);
+
+    /** Time between two reports, which is also how long an administrator's wish waits. */
+    private static final Duration REPORT = Duration.ofMillis(500);
+
+    /** The limit of the protocol, at three bytes for each character. */
+    private static final int LINE_CHARS_MAX = 200;
+
+    private interface LongStep {
+        void run(MirrorRounds rounds) throws IOException;
+    }
+
+    /** A site with its state in the last reply. */
+    private record SeenSite(MirrorSite site, MirrorState state) {
+        MirrorRounds.SiteTurn turn() {
+            return new MirrorRounds.SiteTurn(site, state.getTurn());
+        }
+
+        boolean is(MirrorRole role) {
+            return state.getRole() == role;
+        }
+    }
+
+    private final MirrorFiles files;
+    private final long runner = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
+    private volatile @Nullable MirrorRounds rounds;
+    private @Nullable Thread worker;
+    private long dueNs = System.nanoTime();
+
+    /** Why the last long step has failed, or empty. */
+    private volatile String failure = "";
+
+    /** Why no step can be taken, or empty. */
+    private String obstacle = "";
+
+    /** The turn of a frozen site in which it was found to have unsent changes. */
+    private long unsentInTurn;
+
+    MirrorAgent(MirrorFiles files) {
+        this.files = files;
+    }
+
+    /** Runs until the mirror is removed at this site. */
+    void run() throws IOException {
+        try (MirrorSite here = MirrorSite.connect(files.here());
+                MirrorSite there = MirrorSite.connect(files.there())) {
+            while (step(here, there)) {
+                Poll.pause(REPORT);
+            }
+        } finally {
+            stopWork();
+        }
+    }
+
+    /** Returns false if the mirror no longer exists. */
+    private boolean step(MirrorSite here, MirrorSite there) {
+        MirrorSite asked = here;
+        try {
+            MirrorState known = MirrorSite.read(here.connection()).getState();
+            SeenSite home = report(here, known, there);
+            if (home.state.getRunner() != runner) {
+                stopWork();
+                meet("another process runs this mirror, or a promotion is unfinished");
+                return true;
+            }
+            asked = there;
+            SeenSite away = report(there, known, here);
+            meet(act(home, away));
+        } catch (FsException | RpcException | CliException | IOException e) {
+            boolean isGone = e instanceof FsException refusal && refusal.errno() == Errno.ENOENT;
+            if (isGone && asked.equals(here)) {
+                LOG.info("The mirror was removed");
+                return false;
+            }
+            meet(asked.name() + (isGone ? " has no mirror any more" : ": " + describe(e)));
+        }
+        return true;
+    }
+
+    private void meet(String why) {
+        if (!why.isEmpty() && !why.equals(obstacle)) {
+            LOG.warn("{}", why);
+        }
+        obstacle = why;
+    }
+
+    private SeenSite report(MirrorSite site, MirrorState home, MirrorSite peer) {
+        String doing = rounds instanceof MirrorRounds work ? work.activity() : "";
+        String activity =
+                Stream.of(obstacle, failure, doing)
+                        .filter(text -> !text.isEmpty())
+                        .findFirst()
+                        .orElse("");
+        var report =
+                MirrorRequest.Report.newBuilder()
+                        .setRunner(runner)
+                        .setPair(home.getPair())
+                        .setSettings(home.getSettings())
+                        .setPeer(peer.name())
+                        .setActivity(shortened(activity));
+        return new SeenSite(site, site.ask(request -> request.setReport(report)));
+    }
+
+    /** Takes or begins the next step. Returns what prevents all steps, or an empty string. */
+    private String act(SeenSite home, SeenSite away) throws IOException {
+        if (home.state.getGeneration() != away.state.getGeneration()) {
+            stopWork();
+            boolean isHomeNewer = home.state.getGeneration() > away.state.getGeneration();
+            MirrorState newer = (isHomeNewer ? home : away).state;
+            var follow =
+                    MirrorRequest.Follow.newBuilder()
+                            .setGeneration(newer.getGeneration())
+                            .setBase(newer.getBase());
+            (isHomeNewer ? away : home).site.ask(request -> request.setFollow(follow));
+            return "";
+        }
+        // The invited site has begun the odd generations.
+        boolean sendsHome = home.state.getGeneration() % 2 == 0;
+        SeenSite source = sendsHome ? home : away;
+        SeenSite copy = sendsHome ? away : home;
+        // Each change of the copy's role or runner begins a new turn.
+        if (rounds instanceof MirrorRounds work && !work.isFor(source.turn(), copy.turn())) {
+            stopWork();
+        }
+        if (away.state.getRunner() != runner) {
+            return away.is(MirrorRole.MIRROR_RESTORING)
+                    ? ""
+                    : away.site.name() + " still waits for another mirror process";
+        }
+        if (!source.is(MirrorRole.MIRROR_SOURCE) && !source.is(MirrorRole.MIRROR_FROZEN)) {
+            return "neither site is the source: `keelfs mirror promote --force` makes one of them that";
+        }
+        if (worker != null && worker.isAlive()) {
+            return "";
+        }
+        if (source.is(MirrorRole.MIRROR_FROZEN)
+                && copy.state.getWish() != MirrorWish.WISH_PROMOTE) {
+            source.site.ask(request -> request.setThaw(source.turn().inTurn().setCopyTurn(copy.state.getTurn())));
+        } else if (copy.is(MirrorRole.MIRROR_FROZEN)) {
+            return demoteIfUnchanged(copy);
+        } else if (copy.is(MirrorRole.MIRROR_COPY)) {
+            beginWork(source, copy);
+        }
+        return "";
+    }
+
+    /** A former source becomes the copy by itself only if that discards nothing. */
+    private String demoteIfUnchanged(SeenSite former) throws IOException {
+        if (unsentInTurn != former.state.getTurn() && !former.state.getBase().isEmpty()) {
+            try (VolumeSession session = former.site.openForCommand(0)) {
+                if (MirrorRounds.hasChanges(session, former.state.getBase())) {
+                    unsentInTurn = former.state.getTurn();
+                }
+            }
+            if (unsentInTurn != former.state.getTurn()) {
+                former.site.ask(
+                        request -> request.setDemote(MirrorRequest.Nothing.getDefaultInstance()));
+                return "";
+            }
+        }
+        return former.site.name()
+                + " has changes that it never sent, and waits for `keelfs mirror demote`";
+    }
+
+    private void beginWork(SeenSite source, SeenSite copy) {
+        MirrorRounds work = rounds;
+        if (work == null) {
+            work = new MirrorRounds(source.turn(), copy.turn());
+            rounds = work;
+            dueNs = System.nanoTime();
+        }
+        SeenSite wisher = copy.state.getWish() == MirrorWish.WISH_NONE ? source : copy;
+        switch (wisher.state.getWish()) {
+            case WISH_PROMOTE -> start(work, MirrorRounds::handOver, wisher);
+            case WISH_VERIFY -> start(work, MirrorRounds::verify, wisher);
+            default -> {
+                if (System.nanoTime() - dueNs >= 0) {
+                    dueNs = System.nanoTime() + source.state.getSettings().getEveryMs() * 1_000_000;
+                    start(work, each -> each.round(false), wisher);
+                }
+            }
+        }
+    }
+
+    /**
+     * @param wisher the site that gets the outcome, if it has a wish
+     */
+    private void start(MirrorRounds work, LongStep step, SeenSite wisher) {
+        MirrorWish wish = wisher.state.getWish();
+        Runnable task =
+                () -> {
+                    String outcome = attempt(work, step);
+                    if (wish == MirrorWish.WISH_NONE) {
+                        failure = outcome;
+                    } else if (wish == MirrorWish.WISH_VERIFY || !outcome.isEmpty()) {
+                        var verdict =
+                                MirrorRequest.Verdict.newBuilder()
+                                        .setTurn(wisher.state.getTurn())
+                                        .setWish(wish)
+                                        .setFailure(shortened(outcome));
+                        var _ =
+                                attempt(
+                                        work,
+                                        _ ->
+                                                wisher.site.ask(
+                                                        request -> request.setAnswer(verdict)));
+                    }
+                };
+        worker = Thread.ofPlatform().daemon().name("keelfs-mirror").start(task);
+    }
+
+    /** Returns why a step has failed, or an empty string. */
+    private String attempt(MirrorRounds work, LongStep step) {
+        try {
+            step.run(work);
+            return "";
+        } catch (IOException | RuntimeException e) {
+            String why = describe(e);
+            if (!why.equals(failure)) {
+                LOG.warn("{}", why);
+            }
+            LOG.debug("A step of the mirror has failed", e);
+            work.close();
+            return why;
+        }
+    }
+
+    /** Ends the sessions at once. May be called from any thread. */
+    void cancel() {
+        if (rounds instanceof MirrorRounds work) {
+            work.cancel();
+        }
+    }
+
+    private void stopWork() {
+        if (rounds instanceof MirrorRounds work) {
+            while (worker instanceof Thread running && running.isAlive()) {
+                running.interrupt();
+                work.cancel();
+                Poll.pause(Poll.INTERVAL);
+            }
+            work.close();
+            rounds = null;
+            failure = "";
+        }
+    }
+
+    static String describe(Throwable failure) {
+        Throwable cause = Futures.cause(failure);
+        String text = Objects.requireNonNullElse(cause.getMessage(), cause.toString());
+        return cause instanceof FsException e
+                        && e.errno() == Errno.ENOSPC
+                        && !text.contains("space")
+                ? "no space is left (" + text + ")"
+                : text;
+    }
+
+    private static String shortened(String line) {
+        return line.substring(0, Math.min(line.length(), LINE_CHARS_MAX));
+    }
+}

@@ -1,0 +1,236 @@
+package org.keelfs.cli.mirror;
+
+import org.keelfs.wire.proto.MirrorProto.MirrorPolicy;
+import org.keelfs.cli.pack.PackRuleSet;
+import java.io.IOException;
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.time.format.DateTimeFormatter;
+import java.util.List;
+import java.util.Locale;
+import java.util.Objects;
+import java.util.concurrent.CancellationException;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.session.VolumeSession;
+import org.keelfs.client.mount.VolumeSnapshots;
+import org.keelfs.client.transfer.CopyCheck;
+import org.keelfs.client.volume.EntryPath;
+import org.keelfs.client.volume.Volume;
+import org.keelfs.client.volume.VolumeFiles;
+import org.keelfs.model.Name;
+import org.keelfs.report.MirrorReport;
+import org.keelfs.report.Units;
+import org.keelfs.wire.proto.MirrorProto.MirrorRequest;
+import org.keelfs.wire.proto.MirrorProto.MirrorSettings;
+import org.keelfs.wire.proto.MirrorProto.MirrorState;
+import org.keelfs.wire.proto.SnapshotProto.ListSnapshotsReply;
+import org.keelfs.wire.proto.SnapshotProto.SnapshotReply;
+import org.keelfs.wire.proto.SnapshotProto.SnapshotValue;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The work of a mirror process in one direction and one turn: rounds, a planned switch, and
+ * verification. Its sessions stay open between the rounds. Used by one thread at a time, except for
+ * {@link #activity} and {@link #cancel}.
+ */
+final class MirrorRounds implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(MirrorRounds.class);
+
+    private static final DateTimeFormatter TIME =
+            DateTimeFormatter.ofPattern("uuuu-MM-dd-HHmmss.SSS", Locale.ROOT)
+                    .withZone(ZoneOffset.UTC);
+
+    /** A site, and the turn that this process has there. */
+    record SiteTurn(MirrorSite site, long turn) {
+        MirrorRequest.InTurn.Builder inTurn() {
+            return MirrorRequest.InTurn.newBuilder().setTurn(turn);
+        }
+    }
+
+    private final SiteTurn from;
+    private final SiteTurn to;
+    private final MirrorStream stream = new MirrorStream();
+    private volatile @Nullable VolumeSession source;
+    private volatile @Nullable VolumeSession copy;
+    private volatile Supplier<String> activity = () -> "";
+
+    MirrorRounds(SiteTurn from, SiteTurn to) {
+        this.from = from;
+        this.to = to;
+    }
+
+    boolean isFor(SiteTurn sender, SiteTurn receiver) {
+        return from.equals(sender) && to.equals(receiver);
+    }
+
+    /** What is being done, for the status. Empty if it is nothing of interest. */
+    String activity() {
+        return activity.get();
+    }
+
+    private VolumeSession source() throws IOException {
+        VolumeSession open = source == null ? from.site.open(0) : source;
+        source = open;
+        return Objects.requireNonNull(open);
+    }
+
+    private VolumeSession copy() throws IOException {
+        VolumeSession open = copy == null ? to.site.open(to.turn) : copy;
+        copy = open;
+        return Objects.requireNonNull(open);
+    }
+
+    /**
+     * Brings the copy up to date.
+     *
+     * @param always sends a stream even if the source has not changed, which also resets the live
+     *     tree of the copy
+     */
+    void round(boolean always) throws IOException {
+        VolumeSnapshots snapshots = source().snapshots();
+        ListSnapshotsReply all = snapshots.list(false);
+        // The turn is checked after the listing, so no listed snapshot can still become the base.
+        MirrorState state = MirrorSite.read(to.site.connection()).getState();
+        FsException.require(
+                state.getTurn() == to.turn, Errno.ESTALE, "the mirror has changed meanwhile");
+        String base = state.getBase();
+        var step =
+                MirrorRequest.Base.newBuilder()
+                        .setName(base)
+                        .setCurrentMs(state.getCurrentMs())
+                        .setLacks(state.getLacks());
+        if (!base.isEmpty()) {
+            FsException.require(
+                    all.getSnapshotsList().stream().anyMatch(each -> each.getName().equals(base)),
+                    Errno.ENOENT,
+                    "the source lacks the snapshot "
+                            + base
+                            + ", so it may be older than the copy, which stays as it is");
+            settle(step);
+        }
+        deleteOthers(all, base);
+        long nowMs = System.currentTimeMillis();
+        step.setCurrentMs(nowMs);
+        if (always || base.isEmpty() || hasChanges(source(), base)) {
+            String name = MirrorReport.SNAPSHOT_PREFIX + TIME.format(Instant.ofEpochMilli(nowMs));
+            SnapshotReply taken = snapshots.create(name);
+            send(name, base, state.getSettings());
+            PackRuleSet rules = PackRuleSet.read(source());
+if (!rules.equals(PackRuleSet.read(copy()))) {
+ rules.write(copy());
+}
+var _ = copy().snapshots().create(name);
+            step.setName(name);
+            LOG.info(
+                    "{} has {}: {} sent in {} ms. {}",
+                    to.site.name(),
+                    name,
+                    Units.bytes(stream.sentBytes()),
+                    System.currentTimeMillis() - nowMs,
+                    taken.getMessage());
+        }
+        MirrorPolicy policy = MirrorSite.ask(from.site.connection(), request -> request.setReadPolicy(MirrorRequest.Nothing.getDefaultInstance())).getPolicy();
+MirrorState committed = to.site.ask(request -> request.setCommit(step.setTurn(to.turn).setPolicy(policy)));
+settle(step.clearPolicy().setLacks(committed.getLacks()));
+        deleteOthers(all, step.getName());
+    }
+
+    private void send(String name, String base, MirrorSettings settings) throws IOException {
+        activity = () -> "sending, " + Units.bytes(stream.sentBytes()) + " so far";
+        try {
+            stream.send(source(), copy(), name, base, settings);
+        } finally {
+            activity = () -> "";
+        }
+    }
+
+    private void settle(MirrorRequest.Base.Builder base) {
+        from.site.ask(request -> request.setSettle(base.setTurn(from.turn)));
+    }
+
+    private void deleteOthers(ListSnapshotsReply all, String base) throws IOException {
+        for (SnapshotValue each : all.getSnapshotsList()) {
+            if (each.getName().startsWith(MirrorReport.SNAPSHOT_PREFIX)
+                    && !each.getDeleting()
+                    && !each.getName().equals(base)) {
+                source().snapshots().delete(each);
+            }
+        }
+    }
+
+    /**
+     * Whether the live tree differs from a snapshot, after all mounts have stored their changes.
+     */
+    static boolean hasChanges(VolumeSession session, String snapshot) {
+        int number = VolumeSnapshots.named(session.snapshots().list(false), snapshot).getNumber();
+        try {
+            session.snapshots()
+                    .diff(
+                            number,
+                            0,
+                            _ -> {
+                                throw new CancellationException();
+                            });
+            return false;
+        } catch (CancellationException _) {
+            return true;
+        }
+    }
+
+    /** Makes the copy the source. The first round keeps the time short in which both only read. */
+    void handOver() throws IOException {
+        round(false);
+        from.site.ask(request -> request.setFreeze(from.inTurn().setCopyTurn(to.turn)));
+        round(true);
+        close();
+        to.site.ask(request -> request.setPromote(to.inTurn()));
+    }
+
+    /** Compares the base at both sites. Throws if they differ. */
+    void verify() throws IOException {
+        MirrorState state = MirrorSite.read(to.site.connection()).getState();
+        var path = EntryPath.of(List.of(Name.SNAPSHOTS, Name.of(state.getBase())));
+        var original = new Volume(source().fileSystem(), MirrorSite.ROOT);
+        var copied = new Volume(copy().fileSystem(), MirrorSite.ROOT);
+        activity = () -> "verifying";
+        try {
+            var check =
+                    new CopyCheck(
+                            original.below(original.directory(path)),
+                            copied.below(copied.directory(path)),
+                            excluded(state.getSettings()));
+            if (check.findDifference() instanceof String difference) {
+                throw new CliException(ExitCode.UNHEALTHY, difference);
+            }
+        } finally {
+            activity = () -> "";
+        }
+    }
+
+    static List<EntryPath> excluded(MirrorSettings settings) {
+        return settings.getExcludedList().stream()
+                .map(path -> EntryPath.of(VolumeFiles.components(path)))
+                .toList();
+    }
+
+    /** Ends both sessions at once, so that the calls in them fail. */
+    void cancel() {
+        Stream.of(copy, source).filter(Objects::nonNull).forEach(open -> open.stack().abandon());
+    }
+
+    /** Closes the sessions. A round that has succeeded has saved everything. */
+    @Override
+    public void close() {
+        cancel();
+        Stream.of(copy, source).filter(Objects::nonNull).forEach(open -> open.stack().close());
+        copy = null;
+        source = null;
+    }
+}

@@ -1,0 +1,126 @@
+# shellcheck shell=bash disable=SC2016,SC2154,SC2034
+# The scenes of MirrorTest. $D is the first cluster and $E the second. Each scene mirrors a volume
+# of its own, $N, which is mounted on ./a in the first cluster and on ./b in the second.
+first() { "$KEELFS" "$@" --dir "$D"; }
+second() { "$KEELFS" "$@" --dir "$E"; }
+cleanup() { kill -CONT "$(<"$E/pid/metadata1.pid")"; tail -n 20 mirror.log >&2; umount -l a b; }
+
+# attach a|b: mounts the volume, in place of an earlier mount.
+attach() {
+    local site=$D; [ "$1" = a ] || site=$E
+    if mountpoint -q "$1"; then umount "$1"; fi
+    mkdir -p "$1"; "$KEELFS" mount "$N" "$PWD/$1" --dir "$site" --daemon >>mount.log 2>&1 || { tail mount.log >&2; return 1; }
+}
+run_mirror() { "$KEELFS" mirror run "$N" --dir "$D" >>mirror.log 2>&1 & mirror=$!; }
+begin() {
+    first volume create "$N" --replicas 1; second volume create "$N" --replicas 1; attach a
+    second mirror invite "$N" >token
+    first mirror add --token-file token --every 1s --max-age 15s "$@"
+}
+# reports first|second TEXT: waits for a text in the mirror's status.
+reports() { await "{ $1 mirror status || true; } | grep '^mirror $N ' >said; grep -q -- '$2' said" || { cat said >&2; return 1; }; }
+listing() { (cd "$1" && find . -printf '%P %y %m %U %G %n %T@ %l\n' | sort && find . -type f -exec md5sum {} + | sort); }
+base() { find "$1/.snapshots" -maxdepth 1 -name 'keelfs-mirror-*' | sort | tail -n 1; }
+# follows FROM TO: waits until the newest snapshot at TO equals the tree at FROM.
+follows() { listing "$1" >expected; await "listing \"\$(base $2)\" >found 2>&1; cmp -s expected found" || { diff expected found >&2; return 1; }; }
+fill() {
+    mkdir -p a/d/empty; head -c 40M /dev/urandom >a/image; echo one >a/d/file
+    ln a/d/file a/link; ln -s d/file a/symlink; chown 12:34 a/d; chmod 700 a/d
+}
+
+guarded() {
+    begin --exclude /scratch; fill; run_mirror; attach b; follows a b
+    exits 1 touch b/new
+    exits 5 second snapshot remove "$(basename "$(base b)")" --volume "$N"
+    exits 5 first snapshot remove "$(basename "$(base a)")" --volume "$N"; says 'belongs to'
+    exits 5 second snapshot restore "$(basename "$(base b)")" --volume "$N" --yes
+    exits 5 second mirror remove "$N"; says 'this is the copy'
+    exits 6 first mirror run "$N"; says 'another process'
+    echo changed | dd of=a/image bs=4096 seek=77 conv=notrunc status=none; follows a b
+    await 'tail -n 1 mirror.log | grep -q " KiB sent"'
+    truncate -s 20000001 a/image; mv a/d a/e; rm a/link; follows a b
+    mkdir a/scratch; echo secret >a/scratch/x; touch a/after; await '[ -e "$(base b)/after" ]'
+    [ ! -e "$(base b)/scratch/x" ]
+    second mirror verify "$N"
+    # An idle round takes no snapshot.
+    local idle; idle=$(base a); sleep 3; is "$(base a)" "$idle"
+}
+
+planned() {
+    begin; fill; first quota set /d --files 9 --volume "$N"; first snapshot schedule --keep 1d:3 --volume "$N"
+    first pack rule /d --after 7d --parity 2+1 --volume "$N"
+    run_mirror; reports second holds
+    # Each line that write(2) has accepted must arrive, although none is synced.
+    perl -e 'open(F, ">a/log") or die; $n++, select(undef, undef, undef, 0.002) while syswrite(F, "line\n"); print $n' >accepted &
+    local writer=$!
+    await '[ -s a/log ]'; second mirror promote "$N"; wait $writer
+    attach b; is "$(wc -l <b/log)" "$(<accepted)"
+    exits 1 touch a/new
+    exits 1 touch b/d/{1..20}; says 'quota exceeded'
+    exits 0 second snapshot schedule --volume "$N"; says 1d:3
+    exits 0 second pack rule list --volume "$N"; says 2+1
+    echo more >b/new; follows b a
+    first mirror promote "$N"; attach a; is "$(<a/new)" more
+    echo again >a/new; follows a b
+}
+
+forced() {
+    begin --rate 8M; echo one >a/file; run_mirror; attach b; follows a b
+    cp expected complete
+    echo two >a/file; head -c 200M /dev/urandom >a/large; reports second 'MiB so far'
+    exits 0 second mirror promote "$N" --force; says 'lacks all later changes'
+    attach b; diff complete <(listing b)
+    echo three >b/file
+    reports first 'other site was promoted'; exits 1 touch a/new
+    is "$(<a/file)" two
+    exits 0 first mirror demote "$N"; says large
+    follows b a; is "$(cat a/.snapshots/unsent-*/file)" two
+}
+
+failures() {
+    begin; echo one >a/file; run_mirror; attach b; follows a b
+    exits 2 first mirror add nonsense; says 'not a complete token'
+    exits 5 first mirror add --token-file token; is "$(wc -l <said)" 1
+    second cluster invite --client 2>/dev/null | sed 's/.* //' >other
+    exits 5 first mirror add --token-file other; says 'not for a mirror'
+
+    D=$E signal STOP metadata1; echo two >a/file
+    reports first 'above the limit'; exits 8 first status; says "mirror $N"
+    D=$E signal CONT metadata1; follows a b
+
+    second quota set / --volume "$N" --size 8M
+    cp expected complete; head -c 30M /dev/urandom >a/large
+    reports second 'cannot write the copy'; cat said >&2; diff complete <(listing "$(base b)")
+    rm a/large; follows a b
+
+    kill $mirror; cp expected complete; head -c 4M /dev/urandom >a/damaged; sync a/damaged
+    touch stamp; dd if=/dev/urandom of=a/damaged bs=4M count=1 conv=notrunc,fsync status=none
+    find "$D/data/node1" -type f -newer stamp -size +3M ! -path '*index*' -exec dd if=/dev/zero of={} bs=1 seek=1000000 count=9 conv=notrunc status=none \;
+    run_mirror; reports first 'cannot read the source: .*damaged'; diff complete <(listing "$(base b)")
+    rm a/damaged; follows a b
+}
+
+# Kills the mirror process and the servers of both sites while the source changes.
+kills() {
+    begin; fill; run_mirror; attach b; follows a b
+    (while [ ! -e stop ]; do
+        n=$((RANDOM % 9)); mkdir -p "a/w$n"; head -c $((RANDOM * 9)) /dev/urandom >"a/w$n/$((RANDOM % 9))"
+        dd if=/dev/urandom of=a/image bs=4096 seek=$((RANDOM % 11000)) count=1 conv=notrunc status=none
+        ((RANDOM % 9)) || rm -r "a/w$n"; sleep 0.1
+    done) &
+    local writer=$! i name site
+    for ((i = 0; i < $1; i++)); do
+        name=$(base b); await '[ "$(base b)" != "$name" ]'; sleep "0.$RANDOM"
+        kill -9 $mirror; wait $mirror || true
+        name=$(basename "$(base b)")
+        # The newest snapshot may lack its commit, but is complete all the same.
+        diff <(listing "a/.snapshots/$name") <(listing "b/.snapshots/$name")
+        run_mirror
+        if ((i % 2)); then
+            name=$(base b); await '[ "$(base b)" != "$name" ]'; sleep "0.$RANDOM"
+            site=$D; ((RANDOM % 2)) || site=$E; name=node1; ((RANDOM % 2)) || name=metadata1
+            D=$site end KILL $name; D=$site start $name
+        fi
+    done
+    touch stop; wait $writer; follows a b; second mirror verify "$N"
+}

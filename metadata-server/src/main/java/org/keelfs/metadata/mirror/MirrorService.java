@@ -1,0 +1,215 @@
+package org.keelfs.metadata.mirror;
+
+import org.keelfs.metadata.snapshot.SnapshotService;
+import org.keelfs.schema.Tables;
+import org.keelfs.schema.VolumeRow;
+import org.keelfs.metadata.users.Accounts;
+import org.keelfs.wire.proto.MirrorProto.MirrorPolicy;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.base.Futures;
+import org.keelfs.metadata.log.CallReplies;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.log.ServiceContext;
+import org.keelfs.metadata.users.MirrorRows;
+import org.keelfs.metadata.service.MirrorWriters;
+import org.keelfs.metadata.session.Sessions.Session;
+import org.keelfs.metadata.users.Narrowings;
+import org.keelfs.report.MirrorReport;
+import org.keelfs.rpc.RpcException;
+import org.keelfs.rpc.RpcRequest;
+import org.keelfs.rpc.RpcRoutes;
+import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
+import org.keelfs.security.tls.PeerIdentity;
+import org.keelfs.security.tls.Role;
+import org.keelfs.wire.proto.MirrorProto.MirrorReply;
+import org.keelfs.wire.proto.MirrorProto.MirrorRequest;
+import org.keelfs.wire.proto.MirrorProto.MirrorRole;
+import org.keelfs.wire.proto.MirrorProto.MirrorState;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Serves the call MIRROR, and puts each new state of a mirror into effect: it stops writers, evicts
+ * former mirror processes, and deletes the snapshots that a copy no longer needs. Confined to the
+ * service's executor.
+ *
+ * @param enforce narrows or evicts the sessions that have lost a permission
+ */
+public record MirrorService(
+        ServiceContext context,
+        MirrorWriters writers,
+        Narrowings narrowings,
+        Supplier<CompletableFuture<?>> enforce,
+        SnapshotService snapshots) {
+    private static final Logger LOG = LoggerFactory.getLogger(MirrorService.class);
+
+    public void addTo(RpcRoutes routes) {
+        CallReplies.route(routes, Rpcs.MIRROR, this::serve);
+    }
+
+    private CompletableFuture<MirrorReply> serve(RpcRequest rpc, MirrorRequest request) {
+        MetadataLog log = context.log();
+        PeerIdentity caller = rpc.peer().identity();
+        int volume =
+                log.read(tables -> SnapshotService.visible(tables, caller, request.getVolume()))
+                        .id();
+        MirrorState before = log.read(tables -> MirrorRows.of(tables, volume));
+        boolean isAdmin = caller.role() == Role.ADMIN;
+        boolean isAgent = MirrorRows.isAgent(before, caller.account());
+        FsException.require(
+                switch (request.getActionCase()) {
+                    case READ, DEMOTE -> isAdmin || isAgent;
+                    case START, REMOVE, WISH, FORCE, RESTORED -> isAdmin;
+                    default -> isAgent;
+                },
+                Errno.EPERM,
+                "this certificate may not change the mirror in this way");
+        Supplier<MirrorTransaction> step =
+                () -> new MirrorTransaction(volume, request, caller.commonName(), nowMs());
+        MirrorState after = log.read(step.get()::next);
+        boolean mustLoseNothing =
+                request.hasFreeze()
+                        || (request.hasStart()
+                                && before.getRole() != after.getRole()
+                                && after.getInvited());
+        CompletableFuture<MirrorState> done;
+        if (mustLoseNothing) {
+            done = afterWriters(volume, () -> log.submitSynced(step.get()));
+        } else {
+            done =
+                    after.equals(before)
+                            ? log.syncRead().thenApply(_ -> after)
+                            : log.submitSynced(step.get());
+        }
+        return done.thenComposeAsync(
+ now -> onChanged(volume, request, before, now).thenApplyAsync(_ -> reply(volume, request, now), context.executor()), context.executor());
+}
+
+private MirrorReply reply(int volume, MirrorRequest request, MirrorState state) {
+ var reply = MirrorReply.newBuilder().setState(state).setStatus(MirrorRows.status(request.getVolume(), state, nowMs()));
+ if (request.hasReadPolicy()) {
+  reply.setPolicy(context.log().<MirrorPolicy>read(tables -> policyOf(tables, volume)));
+ }
+ return reply.build();
+}
+
+private static MirrorPolicy policyOf(Tables tables, int volume) {
+ var accounts = new Accounts(tables);
+ VolumeRow row = tables.volume(volume);
+ return new MirrorPolicies(tables, volume).describe(user -> row != null && accounts.privilegesOf(user, row) != null);
+}
+
+private long nowMs() {
+        return context.clock().wallNs() / 1_000_000;
+    }
+
+    /**
+     * Takes a step that makes a volume read-only, once each session that may write has stopped
+     * accepting changes and has stored all that it accepted.
+     */
+    private CompletableFuture<MirrorState> afterWriters(
+            int volume, Supplier<CompletableFuture<MirrorState>> step) {
+        List<Session> asked = writers.others(volume);
+        for (Session writer : asked) {
+            FsException.require(
+                    !writers.leases().table().isSuspended(writer.id()),
+                    Errno.EBUSY,
+                    writer.description()
+                            + " is suspended, and may have changes: wait for it, or see keelfs session evict");
+        }
+        // The first step fails before any mount has lost a permission, if one of them cannot store.
+        return snapshots
+                .maker()
+                .storeChanges(volume)
+                .thenComposeAsync(
+                        _ ->
+                                Futures.all(
+                                        asked.stream()
+                                                .map(
+                                                        each ->
+                                                                narrowings.announce(
+                                                                        each, MirrorRows.READS_ALL))
+                                                .toList()),
+                        context.executor())
+                .thenComposeAsync(
+                        _ -> {
+                            if (!Set.copyOf(asked).containsAll(writers.others(volume))) {
+                                throw new RpcException(
+                                        RpcStatus.BUSY, "the volume is being mounted");
+                            }
+                            return step.get();
+                        },
+                        context.executor());
+    }
+
+    private CompletableFuture<?> onChanged(
+            int volume, MirrorRequest request, MirrorState before, MirrorState now) {
+        if (MirrorRows.isBeingWritten(before) && before.getTurn() != now.getTurn()) {
+            writers.evictAgents(volume);
+        }
+        if (request.hasCommit()) {
+            // The live tree is complete until the reply.
+            return prune(volume)
+                    .thenComposeAsync(
+                            _ -> snapshots.scheduler().onCopyComplete(volume), context.executor());
+        }
+        if (before.getRole() == now.getRole() && !request.hasFreeze()) {
+            return CompletableFuture.completedFuture(true);
+        }
+        LOG.info(
+                "The mirror of volume {} is now in the role {}",
+                request.getVolume(),
+                now.getRole());
+        String keep = context.log().read(tables -> new MirrorPolicies(tables, volume).stored()).getSchedule();
+boolean beginsSchedule =
+                MirrorRows.isBeingWritten(before)
+                        && now.getRole() == MirrorRole.MIRROR_SOURCE
+                        && !keep.isEmpty()
+                        && context.log().read(tables -> tables.snapshots().schedule(volume))
+                                == null;
+        return CompletableFuture.allOf(
+                enforce.get(),
+                request.hasRemove() ? prune(volume) : CompletableFuture.completedFuture(true),
+                beginsSchedule
+                        ? beginSchedule(volume, keep)
+                        : CompletableFuture.completedFuture(true));
+    }
+
+    private CompletableFuture<?> beginSchedule(int volume, String keep) {
+        return snapshots
+                .scheduler()
+                .set(volume, keep)
+                .exceptionally(
+                        failure -> {
+                            LOG.error(
+                                    "The schedule {} of the former source cannot begin: {}",
+                                    keep,
+                                    Futures.cause(failure).getMessage());
+                            return 0;
+                        });
+    }
+
+    /** Deletes the mirror's snapshots, except the last two bases. */
+    private CompletableFuture<?> prune(int volume) {
+        MirrorState state = context.log().read(tables -> MirrorRows.of(tables, volume));
+        return Futures.all(
+                context.log().read(tables -> tables.snapshots().of(volume)).stream()
+                        .filter(
+                                row ->
+                                        row.isVisible()
+                                                && row.name()
+                                                        .startsWith(MirrorReport.SNAPSHOT_PREFIX))
+                        .filter(
+                                row ->
+                                        !row.name().equals(state.getBase())
+                                                && !row.name().equals(state.getPrevious()))
+                        .map(row -> snapshots.deletions().delete(volume, row.number()))
+                        .toList());
+    }
+}
