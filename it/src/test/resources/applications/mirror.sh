@@ -9,12 +9,13 @@ cleanup() { kill -CONT "$(<"$E/pid/metadata1.pid")"; tail -n 20 mirror.log >&2; 
 attach() {
     local site=$D; [ "$1" = a ] || site=$E
     if mountpoint -q "$1"; then umount "$1"; fi
-    mkdir -p "$1"; "$KEELFS" mount "$N" "$PWD/$1" --dir "$site" --daemon >>mount.log 2>&1 || { tail mount.log >&2; return 1; }
+    mkdir -p "$1"; "$KEELFS" mount "$N" "$PWD/$1" --dir "$site" >>mount.log 2>&1 & disown
+    await "mountpoint -q $1"
 }
 run_mirror() { "$KEELFS" mirror run "$N" --dir "$D" >>mirror.log 2>&1 & mirror=$!; }
 begin() {
     first volume create "$N" --replicas 1; second volume create "$N" --replicas 1; attach a
-    second mirror invite "$N" >token
+    install -m 600 /dev/null token; second mirror invite "$N" >token
     first mirror add --token-file token --every 1s --max-age 15s "$@"
 }
 # reports first|second TEXT: waits for a text in the mirror's status.
@@ -81,7 +82,7 @@ failures() {
     begin; echo one >a/file; run_mirror; attach b; follows a b
     exits 2 first mirror add nonsense; says 'not a complete token'
     exits 5 first mirror add --token-file token; is "$(wc -l <said)" 1
-    second cluster invite --client 2>/dev/null | sed 's/.* //' >other
+    install -m 600 /dev/null other; second cluster invite --client 2>/dev/null | sed 's/.* //' >other
     exits 5 first mirror add --token-file other; says 'not for a mirror'
 
     D=$E signal STOP metadata1; echo two >a/file

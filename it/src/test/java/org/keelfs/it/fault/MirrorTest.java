@@ -28,7 +28,7 @@ final class MirrorTest {
 
     @BeforeAll
     void start() throws IOException {
-        Cluster.Builder site = HostScripts.withShortTerm().nodes(1).replicas(1);
+        Cluster.Builder site = HostScripts.withShortTerm().nodes(1).replicas(1).mounts(2);
         source = new HostScripts(site, directory);
         second = site.start(directory.resolve("second"));
     }
