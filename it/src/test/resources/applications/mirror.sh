@@ -24,6 +24,8 @@ listing() { (cd "$1" && find . -printf '%P %y %m %U %G %n %T@ %l\n' | sort && fi
 base() { find "$1/.snapshots" -maxdepth 1 -name 'keelfs-mirror-*' | sort | tail -n 1; }
 # follows FROM TO: waits until the newest snapshot at TO equals the tree at FROM.
 follows() { listing "$1" >expected; await "listing \"\$(base $2)\" >found 2>&1; cmp -s expected found" || { diff expected found >&2; return 1; }; }
+# The newest snapshot of the copy is complete, even if it lacks its commit.
+is_whole() { diff <(listing "a/.snapshots/$(basename "$(base b)")") <(listing "$(base b)"); }
 fill() {
     mkdir -p a/d/empty; head -c 40M /dev/urandom >a/image; echo one >a/d/file
     ln a/d/file a/link; ln -s d/file a/symlink; chown 12:34 a/d; chmod 700 a/d
@@ -49,7 +51,9 @@ guarded() {
 
 planned() {
     begin; fill; first quota set /d --files 9 --volume "$N"; first snapshot schedule --keep 1d:3 --volume "$N"
-    first pack rule /d --after 7d --parity 2+1 --volume "$N"
+    # `pack rule` would ask for three nodes.
+    python3 -c 'import os, sys; os.setxattr("a", "security.keelfs.pack", sys.argv[1].encode())' \
+        '[{"directory": "/d", "afterMs": 0, "parity": "2+1", "lz4": false, "dedup": [], "minSizeBytes": 0}]'
     run_mirror; reports second holds
     # Each line that write(2) has accepted must arrive, although none is synced.
     perl -e 'open(F, ">a/log") or die; $n++, select(undef, undef, undef, 0.002) while syswrite(F, "line\n"); print $n' >accepted &
@@ -67,8 +71,8 @@ planned() {
 
 forced() {
     begin --rate 8M; echo one >a/file; run_mirror; attach b; follows a b
-    cp expected complete
-    echo two >a/file; head -c 200M /dev/urandom >a/large; reports second 'MiB so far'
+    kill $mirror; wait $mirror || true; cp expected complete
+    echo two >a/file; head -c 200M /dev/urandom >a/large; run_mirror; reports second 'MiB so far'
     exits 0 second mirror promote "$N" --force; says 'lacks all later changes'
     attach b; diff complete <(listing b)
     echo three >b/file
@@ -90,14 +94,14 @@ failures() {
     D=$E signal CONT metadata1; follows a b
 
     second quota set / --volume "$N" --size 8M
-    cp expected complete; head -c 30M /dev/urandom >a/large
-    reports second 'cannot write the copy'; cat said >&2; diff complete <(listing "$(base b)")
+    head -c 30M /dev/urandom >a/large
+    reports second 'cannot write the copy'; is_whole
     rm a/large; follows a b
 
-    kill $mirror; cp expected complete; head -c 4M /dev/urandom >a/damaged; sync a/damaged
+    kill $mirror; head -c 4M /dev/urandom >a/damaged; sync a/damaged
     touch stamp; dd if=/dev/urandom of=a/damaged bs=4M count=1 conv=notrunc,fsync status=none
     find "$D/data/node1" -type f -newer stamp -size +3M ! -path '*index*' -exec dd if=/dev/zero of={} bs=1 seek=1000000 count=9 conv=notrunc status=none \;
-    run_mirror; reports first 'cannot read the source: .*damaged'; diff complete <(listing "$(base b)")
+    run_mirror; reports first 'cannot read the source: .*damaged'; is_whole
     rm a/damaged; follows a b
 }
 
@@ -113,10 +117,7 @@ kills() {
     for ((i = 0; i < $1; i++)); do
         name=$(base b); await '[ "$(base b)" != "$name" ]'; sleep "0.$RANDOM"
         kill -9 $mirror; wait $mirror || true
-        name=$(basename "$(base b)")
-        # The newest snapshot may lack its commit, but is complete all the same.
-        diff <(listing "a/.snapshots/$name") <(listing "b/.snapshots/$name")
-        run_mirror
+        is_whole; run_mirror
         if ((i % 2)); then
             name=$(base b); await '[ "$(base b)" != "$name" ]'; sleep "0.$RANDOM"
             site=$D; ((RANDOM % 2)) || site=$E; name=node1; ((RANDOM % 2)) || name=metadata1
