@@ -1,5 +1,5 @@
 #!/bin/bash
-# Runs a script on a host that has the package's helpers of mount(8). MountOptionsTest starts it in new mount and PID
+# Runs a script on a host that has the package's helpers of mount(8). Tests start it in new mount and PID
 # namespaces, with D and KEELFS of HostScripts. The script mounts at $M, and its settings are in client.yaml.
 set -eEuo pipefail
 trap 'echo "failed: $BASH_COMMAND" >&2; tail -n 5 said >&2' ERR

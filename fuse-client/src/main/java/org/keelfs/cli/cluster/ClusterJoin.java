@@ -16,6 +16,7 @@ import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.host.ConfigFiles;
 import org.keelfs.cli.host.DataDirectory;
+import org.keelfs.cli.host.InstallPaths;
 import org.keelfs.cli.host.JoinClient;
 import org.keelfs.cli.host.SecretInput;
 import org.keelfs.cli.host.Services;
@@ -74,6 +75,14 @@ final class ClusterJoin implements Callable<Integer> {
     boolean client;
 
     @Option(
+            names = "--site",
+            paramLabel = "NAME",
+            description =
+                    "Joins a further cluster as a client, and keeps its files apart. The mount"
+                            + " option site=NAME selects it.")
+    @Nullable String site;
+
+    @Option(
             names = "--metadata",
             description =
                     "Runs a metadata server, and makes this an administrator's host. Needs"
@@ -102,7 +111,7 @@ final class ClusterJoin implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         List<Path> disks = options.disks;
-        ConfigFiles files = options.files();
+        ConfigFiles files = site == null ? options.files() : filesOfSite(site);
         // Without options, a host rejoins with the roles that it already has.
         boolean again = disks.isEmpty() && !client && !metadata;
         if (again && files.all().isEmpty()) {
@@ -144,6 +153,15 @@ final class ClusterJoin implements Callable<Integer> {
         }
     }
 
+    private ConfigFiles filesOfSite(String name) {
+        var paths = InstallPaths.of(InstallPaths.siteDirectory(options.dir, name));
+        if (metadata || !options.disks.isEmpty() || !(client || Files.exists(paths.client()))) {
+            throw new CliException(
+                    ExitCode.USAGE, "--site needs --client, and takes no --node or --metadata");
+        }
+        return new ConfigFiles(paths);
+    }
+
     private void checkServerOptions() {
         if (!metadata && options.disks.isEmpty() && (host != null || port != null)) {
             throw new CliException(ExitCode.USAGE, "--host and --port need --metadata or --node");
@@ -160,8 +178,7 @@ final class ClusterJoin implements Callable<Integer> {
      * Finds the configurations that belong to a replaced CA. Each certificate is checked
      * separately, because an earlier join may have been interrupted.
      */
-    private static Set<String> outdated(ConfigFiles files, JoinToken invitation)
-            throws IOException {
+    private Set<String> outdated(ConfigFiles files, JoinToken invitation) throws IOException {
         Path file = files.paths().pki().resolve("ca.crt");
         if (!Files.exists(file)) {
             return Set.of();
@@ -188,7 +205,7 @@ final class ClusterJoin implements Callable<Integer> {
     }
 
     /** Returns the token's CA if it is this host's CA or has replaced it, and throws otherwise. */
-    private static X509Certificate sameOrLater(Path file, JoinToken invitation) throws IOException {
+    private X509Certificate sameOrLater(Path file, JoinToken invitation) throws IOException {
         X509Certificate own = TlsIdentity.readCertificate(file);
         if (PeerIdentity.fingerprintOf(own).equals(invitation.authority())) {
             return own;
@@ -201,8 +218,12 @@ final class ClusterJoin implements Callable<Integer> {
                 ExitCode.IN_USE,
                 CertificateAuthority.replaces(own, theirs)
                         ? "this token is of an authority that has been replaced: do not trust its server"
-                        : "this host belongs to another cluster: '%s' (%s)"
-                                .formatted(CertificateAuthority.clusterOf(own), file));
+                        : "%s belongs to another cluster: '%s' (%s); to mount from both, join with --client --site %s"
+                                .formatted(
+                                        site == null ? "this host" : "the site " + site,
+                                        CertificateAuthority.clusterOf(own),
+                                        file,
+                                        site == null ? "NAME" : "OTHER_NAME"));
     }
 
     /**
@@ -372,8 +393,11 @@ final class ClusterJoin implements Callable<Integer> {
                             ? "mount -t keelfs"
                             : "keelfs mount";
             System.err.printf(
-                    "to mount the volume: %s %s DIRECTORY%s%n",
-                    command, reply.getVolume(), options.dirArgument());
+                    "to mount the volume: %s %s DIRECTORY%s%s%n",
+                    command,
+                    reply.getVolume(),
+                    site == null ? "" : " -o site=" + site,
+                    options.dirArgument());
         }
     }
 

@@ -2,6 +2,8 @@ package org.keelfs.cli.host;
 
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
 import org.keelfs.config.SecretFile;
 
 /**
@@ -18,6 +20,9 @@ import org.keelfs.config.SecretFile;
 public record InstallPaths(Path conf, Path pki, Path nodePki, Path secret, Path data, Path log) {
     private static final Path ETC = Path.of("/etc/keelfs");
     private static final Path VAR = Path.of("/var/lib/keelfs");
+
+    /** Not below {@link #VAR}, whose owner, the metadata server, must not get a password. */
+    private static final Path SITES = Path.of("/var/lib/keelfs-sites");
 
     /** Whether this program comes from a package, a tarball or an image, and not a checkout. */
     public static final boolean INSTALLED = Boolean.getBoolean("keelfs.installed");
@@ -44,6 +49,22 @@ public record InstallPaths(Path conf, Path pki, Path nodePki, Path secret, Path 
                 all.resolve("secret"),
                 all.resolve("data"),
                 all.resolve("log"));
+    }
+
+    /**
+     * Returns the directory with this host's client files for a further cluster. It has the layout
+     * of {@code --dir}, and shares no file with the host's own cluster.
+     *
+     * @param dir as for {@link #of}
+     */
+    public static Path siteDirectory(@Nullable Path dir, String site) {
+        if (!site.matches("[A-Za-z0-9][A-Za-z0-9_-]{0,62}")) {
+            throw new CliException(
+                    ExitCode.USAGE,
+                    "the name of a site has 1 to 63 letters, digits, '-' and '_', and begins with a letter or digit");
+        }
+        return (dir == null && INSTALLED ? SITES : of(dir).conf.resolveSibling("sites"))
+                .resolve(site);
     }
 
     /** Configuration file of a process, for example {@code node1}. */

@@ -6,6 +6,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -81,7 +82,8 @@ public final class MountCommand implements Callable<Integer> {
             description =
                     "Settings as SETTING=VALUE,...; a setting alone means true. They"
                             + " override the environment and the file. `keelfs config describe mount`"
-                            + " documents them.")
+                            + " documents them. site=NAME selects a cluster that this host has"
+                            + " joined with --site.")
     List<String> options = new ArrayList<>();
 
     @Option(
@@ -129,6 +131,12 @@ public final class MountCommand implements Callable<Integer> {
 
         @Option(names = "--remount", hidden = true, description = "Change the flags of the mount.")
         boolean isRemount;
+
+        @Option(
+                names = "--mounted",
+                hidden = true,
+                description = "With --fake: only check that the running mount has this site.")
+        boolean isMounted;
     }
 
     @Override
@@ -160,6 +168,10 @@ public final class MountCommand implements Callable<Integer> {
             if (!helper.isFake) {
                 Mounting.remount(point, flags);
             }
+            return ExitCode.OK;
+        }
+        if (helper.isFake && helper.isMounted) {
+            Remount.requireSite(withoutLinks(directory), given().get(MountWords.SITE));
             return ExitCode.OK;
         }
         if (helper.isFake) {
@@ -279,15 +291,17 @@ public final class MountCommand implements Callable<Integer> {
     ClientSettings settings(Path mountPoint, Map<String, String> given) throws IOException {
         String[] parts = source.split(":", 2);
         String volume = parts[0];
-        InstallPaths paths = InstallPaths.of(dir);
+        String site = given.get(MountWords.SITE);
+        Path home = site == null ? dir : directoryOfSite(site);
+        InstallPaths paths = InstallPaths.of(home);
         LoginFiles login = LoginFiles.ofThisUser();
         // Several mounts share a login or client.yaml, and each needs an identity of its own.
         String name = URLEncoder.encode(mountPoint.toString(), StandardCharsets.UTF_8);
         ClientSettings settings;
-        if (config == null && dir == null && login.isLoggedIn()) {
+        if (config == null && home == null && login.isLoggedIn()) {
             settings = ClientSettings.of(login, volume);
             settings.set("state-dir", login.mounts().resolve(name).toString());
-        } else if (config == null && (dir != null || Files.exists(paths.client()))) {
+        } else if (config == null && (home != null || Files.exists(paths.client()))) {
             settings = new ClientSettings(paths.client());
             settings.set("state-dir", paths.data().resolve("mounts").resolve(name).toString());
         } else if (config == null
@@ -313,8 +327,24 @@ public final class MountCommand implements Callable<Integer> {
         if (parts.length > 1) {
             settings.set("subdir", "/" + parts[1]);
         }
-        given.forEach(settings::set);
+        var others = new HashMap<>(given);
+        others.remove(MountWords.SITE);
+        others.forEach(settings::set);
         return settings;
+    }
+
+    private Path directoryOfSite(String site) {
+        if (config != null) {
+            throw new CliException(ExitCode.USAGE, "give either site=NAME or --config");
+        }
+        Path home = InstallPaths.siteDirectory(dir, site);
+        if (Files.notExists(InstallPaths.of(home).client())) {
+            throw new CliException(
+                    ExitCode.NOT_FOUND,
+                    "this host has no site '%s' in %s: run `keelfs cluster join --client --site %s`"
+                            .formatted(site, home.getParent(), site));
+        }
+        return home;
     }
 
     /**

@@ -11,6 +11,9 @@ import org.keelfs.config.ConfigFile;
 
 /** Translates the words of {@code -o} into settings of a mount. Stateless. */
 final class MountWords {
+    /** The only key that is not a setting. It selects the configuration file. */
+    static final String SITE = "site";
+
     /**
      * Options that mount(8) and systemd act on themselves, or that ask for what Keelfs does anyway.
      * mount(8) may also pass an empty word.
@@ -46,7 +49,9 @@ final class MountWords {
         for (String word : words) {
             String[] parts = SYNONYMS.getOrDefault(word, word).split("=", 2);
             String key = parts[0].replace('_', '-');
-            if (ConfigFile.hasSetting(MountConfig.class, key)) {
+            if (key.equals(SITE)) {
+                settings.put(key, parts.length > 1 ? parts[1] : "");
+            } else if (ConfigFile.hasSetting(MountConfig.class, key)) {
                 settings.put(key, parts.length > 1 ? parts[1] : "true");
             } else if (!isSloppy && !IGNORED.matcher(word).matches()) {
                 throw new CliException(

@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
@@ -53,6 +54,7 @@ final class Remount {
         wanted.putAll(
                 MountWords.settings(
                         words.stream().filter(word -> !word.matches(OF_FUSE)).toList(), isSloppy));
+        requireSite(point, wanted.get(MountWords.SITE));
         MountConfig after = running.settings(point, wanted).conclude();
 
         Map<String, String> values = ConfigFile.values(after);
@@ -78,6 +80,25 @@ final class Remount {
                                             : "a snapshot is read-only"));
         }
         return after.flags();
+    }
+
+    /**
+     * Throws IN_USE if the running mount is of another site, which /proc/mounts does not show.
+     *
+     * @param site null for the host's own cluster
+     */
+    static void requireSite(Path point, @Nullable String site) throws IOException {
+        String running = commandOf(point).given().get(MountWords.SITE);
+        if (!Objects.equals(running, site)) {
+            throw new CliException(
+                    ExitCode.IN_USE,
+                    "%s is mounted from %s: unmount it first"
+                            .formatted(
+                                    point,
+                                    running == null
+                                            ? "this host's own cluster"
+                                            : "the site " + running));
+        }
     }
 
     private static MountCommand commandOf(Path point) throws IOException {
