@@ -490,6 +490,7 @@ public final class MetadataSession implements AutoCloseable {
         try {
             long askedNs = clock.sinceBootNs();
             OpenSessionReply reply = opener.open();
+            news.learnShownRoot(askedNs, reply.getShownRoot());
             use(new OpenSession(reply, record()));
             news.learn(reply.getDiskFull(), reply.getHasQuotas());
             noteServerTime(reply.getServerTimeMs());
@@ -651,6 +652,7 @@ public final class MetadataSession implements AutoCloseable {
             listener.onKeys(reply.getKeys());
             listener.onRevoked(reply.getRevokedNodesList());
             listener.onNodeAddresses(reply.getUnreachableNodesList());
+            news.learnShownRoot(askedNs, reply.getShownRoot());
             if (s.isExtendedBy(request, reply)) {
                 extendTerm(s, askedNs);
             }

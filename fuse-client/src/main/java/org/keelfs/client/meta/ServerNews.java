@@ -1,18 +1,26 @@
 package org.keelfs.client.meta;
 
+import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.model.InodeId;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.proto.QuotaProto.QuotaNoticeReply;
 
 /**
- * What the metadata server last reported about its disk space and the volume's quotas. Thread-safe.
+ * What the metadata server last reported about its disk space, the volume's quotas, and the snapshot
+ * to show. Thread-safe.
  */
 public final class ServerNews {
     private volatile boolean diskFull;
     private volatile boolean hasQuotas;
     private volatile Runnable onQuotaChange = () -> {};
     private volatile long quotaNotices;
+    private volatile int shownSnapshot;
+    private volatile Runnable onLiveTreeHidden = () -> {};
+
+    /** When the request was sent whose reply has set {@link #shownSnapshot}. */
+    private long shownAskedNs = Long.MIN_VALUE;
 
     /**
      * Applies the flags of a reply. A reply that reports no quotas may be older than a quota
@@ -23,6 +31,36 @@ public final class ServerNews {
         if (nowHasQuotas) {
             hasQuotas = true;
         }
+    }
+
+    /** Applies the field shown_root of a reply, unless that of a later request has overtaken it. */
+    void learnShownRoot(long askedNs, long root) {
+        var inode = new InodeId(root);
+        // The names in that directory are not encrypted.
+        FsException.require(
+                !inode.isSnapshotDirectory(), Errno.EIO, "the server names .snapshots as the root");
+        boolean hides;
+        synchronized (this) {
+            if (askedNs < shownAskedNs) {
+                return;
+            }
+            shownAskedNs = askedNs;
+            hides = shownSnapshot == 0 && inode.isInSnapshot();
+            shownSnapshot = inode.snapshot();
+        }
+        if (hides) {
+            onLiveTreeHidden.run();
+        }
+    }
+
+    /** The number of the snapshot that replaces the live tree of a mirror's copy, or 0. */
+    public int shownSnapshot() {
+        return shownSnapshot;
+    }
+
+    /** Sets the action that runs when {@link #shownSnapshot} is no longer 0. It must not wait. */
+    public void onLiveTreeHidden(Runnable action) {
+        onLiveTreeHidden = action;
     }
 
     /** Whether the server's disk has only its reserve left, as of the last renewal. */

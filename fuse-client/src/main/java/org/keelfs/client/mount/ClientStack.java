@@ -14,6 +14,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.IntSupplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
@@ -39,6 +40,7 @@ import org.keelfs.client.lease.Leases;
 import org.keelfs.client.lock.FileLocks;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.meta.RestartedServer;
+import org.keelfs.client.meta.ServerNews;
 import org.keelfs.client.meta.SessionConfig;
 import org.keelfs.client.meta.SessionListener;
 import org.keelfs.client.names.EncryptedFileSystem;
@@ -140,6 +142,7 @@ public final class ClientStack implements AutoCloseable {
     private final Vfs vfs;
     private final AccessLog accesses = new AccessLog();
     private final CheckedFileSystem checked;
+    private final IntSupplier shownSnapshot;
     private final BlockParts blockParts;
     private final MountInspector inspector;
     private final Meters meters;
@@ -219,6 +222,7 @@ public final class ClientStack implements AutoCloseable {
                         transport.statistics(), data.statistics(), io.rounds(), nodes, activity);
         this.vfs = newVfs(names, io, adapter);
         this.checked = new CheckedFileSystem(vfs, session);
+        this.shownSnapshot = followShownSnapshot(kind);
         this.blockParts = newBlockParts(io);
         this.sessionParts =
                 new SessionParts(
@@ -385,8 +389,16 @@ public final class ClientStack implements AutoCloseable {
                 session.record().pages());
     }
 
+    /** A command stays in the snapshot in which it has begun, so that its result is of one state. */
+    private IntSupplier followShownSnapshot(ClientKind kind) {
+        ServerNews news = session.news();
+        news.onLiveTreeHidden(vfs::revalidateKernel);
+        int first = news.shownSnapshot();
+        return kind == ClientKind.COMMAND && first != 0 ? () -> first : news::shownSnapshot;
+    }
+
     private BlockParts newBlockParts(ChunkIo io) {
-        return new BlockParts(decorated(), checked, session, locks, io, keeper.keys(), blocking);
+        return new BlockParts(fileSystemAt(InodeId.ROOT), checked, session, locks, io, keeper.keys(), blocking);
     }
 
     private void serveMetrics() {
@@ -489,6 +501,9 @@ public final class ClientStack implements AutoCloseable {
 
     /** Takes what the previous process has held until its end: the state directory and a port. */
     public void onTakenOver() {
+        if (shownSnapshot.getAsInt() != 0) {
+            vfs.revalidateKernel(); // The previous process may have shown the live tree.
+        }
 
         serveMetrics();
         blocking.execute(
@@ -570,6 +585,13 @@ public final class ClientStack implements AutoCloseable {
      */
     public FileSystem fileSystem() {
         return blockParts.files();
+    }
+
+    /** Like {@link #fileSystem}, for a mount whose paths begin at this directory. */
+    FileSystem fileSystemAt(InodeId top) {
+        return top.isInSnapshot()
+                ? decorated()
+                : new ShownSnapshot(decorated(), vfs, shownSnapshot, top);
     }
 
     /** Wraps the permission-checking layer in its decorators, from the inside out. */
@@ -689,7 +711,7 @@ public final class ClientStack implements AutoCloseable {
         @Override
         public void onSuspended() {
             if (serving) {
-                vfs.onSuspended();
+                vfs.revalidateKernel();
             }
         }
 

@@ -184,7 +184,7 @@ public final class Mount {
         stack.takeover().asFirst(ProcessHandle.current().pid());
         lostAndFound.start();
         spools.start(SPOOL_WAIT);
-        start(subtree.open(stack.fileSystem()), false);
+        start(subtree.open(stack), false);
         Runtime.getRuntime().addShutdownHook(new Thread(this::onShutdown, "keelfs-stop"));
         KernelConnection connection =
                 adapter instanceof KernelMount kernel ? kernel.connection() : null;
@@ -237,7 +237,7 @@ public final class Mount {
      */
     Duration startAgain(InodeId top, boolean isExported, long pausedNs) {
         UnsavedFiles.delete(config.stateDir());
-        FileSystem files = subtree.openAt(stack.fileSystem(), top);
+        FileSystem files = subtree.openAt(stack, top);
         Duration paused = restarts.allowAfter(() -> start(files, isExported), pausedNs);
         stack.onTakenOver();
         spools.start(Duration.ZERO);

@@ -39,13 +39,14 @@ final class Subtree {
     /**
      * Finds the directory, and returns the file system below it. Throws ENOENT, ENOTDIR or EACCES.
      */
-    FileSystem open(FileSystem files) {
-        return openAt(files, find(files));
+    FileSystem open(ClientStack stack) {
+        return openAt(stack, find(stack.fileSystem()));
     }
 
     /** Returns the file system below a directory that an earlier process has found. */
-    FileSystem openAt(FileSystem files, InodeId directory) {
+    FileSystem openAt(ClientStack stack, InodeId directory) {
         top = directory;
+        FileSystem files = stack.fileSystemAt(directory);
         return path.isEmpty() ? files : new SubtreeFileSystem(files, this);
     }
 
@@ -71,7 +72,8 @@ final class Subtree {
                     found.isDirectory(), Errno.ENOTDIR, "/" + step + " is not a directory");
             at = found.inode();
         }
-        return at;
+        // On a mirror's copy, the directory was found in a snapshot that will be replaced.
+        return path.indexOf(Name.SNAPSHOTS) == 0 ? at : at.live();
     }
 
     private boolean isOfOneSnapshot() {

@@ -68,7 +68,7 @@ public final class EntryNames {
         return cookie <= DOT_DOT_COOKIE && isDots(name);
     }
 
-    static boolean isDots(Name name) {
+    public static boolean isDots(Name name) {
         return name.equals(DOT) || name.equals(DOT_DOT);
     }
 

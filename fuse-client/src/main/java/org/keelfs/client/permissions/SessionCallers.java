@@ -5,7 +5,9 @@ import java.util.Objects;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.Caller;
+import org.keelfs.model.LinuxCapability;
 import org.keelfs.model.SessionPrivileges;
+import org.keelfs.model.VolumeRole;
 
 /**
  * Maps the identity of a local caller to one that the session is allowed to act as. A user's
@@ -47,17 +49,22 @@ final class SessionCallers {
      * Maps a local caller. A host's session maps root and ids outside its ranges to nobody, like
      * root_squash in exports(5), and drops supplementary groups outside its ranges and all
      * capabilities.
+     *
+     * <p>Only a host whose role root a mirror has reduced to reader has uid 0. The server lets it
+     * read as any owner, so its callers keep the capability to read everything.
      */
     Caller of(Caller local) {
         if (user != null) {
             return user;
         }
+        boolean readsAll = privileges.role() == VolumeRole.READER && privileges.hasUid(0);
         return new Caller(
-                !local.isRoot() && privileges.hasUid(local.uid())
+                (readsAll || !local.isRoot()) && privileges.hasUid(local.uid())
                         ? local.uid()
                         : SessionPrivileges.NOBODY,
                 privileges.hasGid(local.gid()) ? local.gid() : SessionPrivileges.NOBODY,
                 Arrays.stream(local.groups()).filter(privileges::hasGid).toArray(),
-                0);
+                readsAll ? local.capabilities() & LinuxCapability.DAC_READ_SEARCH.bit() : 0,
+                readsAll ? local.mapped() : null);
     }
 }
