@@ -19,6 +19,8 @@ package org.keelfs.model;
  * @param flags inode flags of FS_IOC_GETFLAGS (immutable 0x10, append-only 0x20), and {@link
  *     #SHARED_DEVICE}
  * @param version incremented by every change of the inode, which shows the newer of two copies
+ * @param snapshot the number of the snapshot that has this inode; 0 for a live inode and for {@code
+ *     .snapshots}
  */
 public record Attributes(
         InodeId inode,
@@ -35,12 +37,57 @@ public record Attributes(
         long ctimeNs,
         long btimeNs,
         int flags,
-        long version) {
+        long version,
+        int snapshot) {
     /**
      * Flag of a shared block device. Linux reserves this bit (FS_RESERVED_FL), and it is never
      * passed to the kernel.
      */
     public static final int SHARED_DEVICE = 0x80000000;
+
+    /** The attributes of a live inode. */
+    public Attributes(
+            InodeId inode,
+            FileType type,
+            int mode,
+            int uid,
+            int gid,
+            int linkCount,
+            int rdev,
+            long size,
+            long allocatedSectors,
+            long atimeNs,
+            long mtimeNs,
+            long ctimeNs,
+            long btimeNs,
+            int flags,
+            long version) {
+        this(
+                inode,
+                type,
+                mode,
+                uid,
+                gid,
+                linkCount,
+                rdev,
+                size,
+                allocatedSectors,
+                atimeNs,
+                mtimeNs,
+                ctimeNs,
+                btimeNs,
+                flags,
+                version,
+                0);
+    }
+
+    /**
+     * Tells this inode from earlier ones with the same number, as the generation in a file handle
+     * does. It is 0 until the slots of snapshots are reused.
+     */
+    public int generation() {
+        return inode.isInSnapshot() ? (snapshot - 1) / InodeId.SLOT_MAX : 0;
+    }
 
     /**
      * Returns whether this file is a shared block device, which several hosts write under rule R8
@@ -84,7 +131,8 @@ public record Attributes(
                 ctimeNs,
                 btimeNs,
                 flags,
-                version);
+                version,
+                snapshot);
     }
 
     public Attributes withLinkCount(int count) {
@@ -124,7 +172,8 @@ public record Attributes(
                 ctimeNs,
                 btimeNs,
                 newFlags,
-                version);
+                version,
+                snapshot);
     }
 
     private Attributes withContent(
@@ -149,6 +198,7 @@ public record Attributes(
                 newCtimeNs,
                 btimeNs,
                 flags,
-                newVersion);
+                newVersion,
+                snapshot);
     }
 }

@@ -1,14 +1,15 @@
 package org.keelfs.model;
 
 /**
- * Number of an inode, 64 bits, never used twice in a volume. The root has number 1. The kernel uses
- * the same number as nodeid.
+ * Number of an inode, 64 bits. That of a live inode is never used twice in a volume, but a later
+ * snapshot may reuse those of a deleted one. The root has number 1. The kernel uses the same number
+ * as nodeid.
  */
 public record InodeId(long value) implements Comparable<InodeId>, Leasable {
     /** The root directory of a volume. */
     public static final InodeId ROOT = new InodeId(1);
 
-    /** The 19 bits above these hold the number of a snapshot. Mounts use the highest bit. */
+    /** The 19 bits above these hold the slot of a snapshot. Mounts use the highest bit. */
     private static final int LIVE_BITS = 44;
 
     /** The highest number of a live inode. */
@@ -16,8 +17,13 @@ public record InodeId(long value) implements Comparable<InodeId>, Leasable {
 
     private static final int SNAPSHOT_DIRECTORY = (1 << 19) - 1;
 
-    /** The highest number of a snapshot. */
-    public static final int SNAPSHOT_MAX = SNAPSHOT_DIRECTORY - 1;
+    /** The highest slot of a snapshot. The lowest is 1. */
+    public static final int SLOT_MAX = SNAPSHOT_DIRECTORY - 1;
+
+    /** Returns the slot of the snapshot with this number. 0 stands for the live volume. */
+    public static int slotOf(int snapshot) {
+        return snapshot == 0 ? 0 : (snapshot - 1) % SLOT_MAX + 1;
+    }
 
     @Override
     public InodeId inode() {
@@ -46,8 +52,11 @@ public record InodeId(long value) implements Comparable<InodeId>, Leasable {
         return "i" + Long.toUnsignedString(value);
     }
 
-    /** Returns the number of the snapshot that contains this inode, or 0 for a live inode. */
-    public int snapshot() {
+    /**
+     * Returns the slot of the snapshot that contains this inode, or 0 for a live inode. A slot
+     * tells neither the age of a snapshot nor its identity; {@link Attributes#snapshot} does.
+     */
+    public int slot() {
         return (int) (value >>> LIVE_BITS) & SNAPSHOT_DIRECTORY;
     }
 
@@ -56,12 +65,12 @@ public record InodeId(long value) implements Comparable<InodeId>, Leasable {
      * read-only.
      */
     public boolean isInSnapshot() {
-        return snapshot() != 0;
+        return slot() != 0;
     }
 
     /** Whether this is {@code .snapshots}. */
     public boolean isSnapshotDirectory() {
-        return snapshot() == SNAPSHOT_DIRECTORY;
+        return slot() == SNAPSHOT_DIRECTORY;
     }
 
     /** The number that the inode has or had outside of snapshots. */
@@ -72,14 +81,18 @@ public record InodeId(long value) implements Comparable<InodeId>, Leasable {
     /**
      * Returns the id that this inode has in a snapshot.
      *
-     * @param snapshot 1 to {@link #SNAPSHOT_MAX}, or 0 for the live inode
+     * @param snapshot its number or its slot, or 0 for the live inode
      */
     public InodeId inSnapshot(int snapshot) {
-        return new InodeId((value & LIVE_MAX) | (long) snapshot << LIVE_BITS);
+        return inSlot(slotOf(snapshot));
+    }
+
+    private InodeId inSlot(int slot) {
+        return new InodeId((value & LIVE_MAX) | (long) slot << LIVE_BITS);
     }
 
     /** The number of {@code .snapshots} in this root directory. */
     public InodeId snapshotDirectory() {
-        return inSnapshot(SNAPSHOT_DIRECTORY);
+        return inSlot(SNAPSHOT_DIRECTORY);
     }
 }

@@ -87,7 +87,7 @@ public final class ConstructionRules {
         if (row.isDirectory() || !(row.mark() instanceof ConstructionMark mark)) {
             return null;
         }
-        int snapshot = row.id().snapshot();
+        int snapshot = row.attributes().snapshot();
         if (snapshot == 0) {
             return barring(tables, row, session);
         }

@@ -1,11 +1,12 @@
 package org.keelfs.schema;
 
 import java.util.List;
+import org.keelfs.model.InodeId;
 
 /**
  * A snapshot of a volume.
  *
- * @param number 1 to {@code InodeId.SNAPSHOT_MAX}, ascending in time, never reused within a volume
+ * @param number 1 to {@link #numberMax}, ascending in time, never reused within a volume
  * @param name unique among the snapshots of the volume that are not being deleted
  * @param createdMs milliseconds since 1970
  * @param deleting whether it is being deleted. Its name and files are then gone, but older
@@ -27,6 +28,14 @@ public record SnapshotRow(
      * Maximum number of snapshots of one volume. The same number again may be undergoing deletion.
      */
     public static final int COUNT_MAX = 256;
+
+    /** Lasts 31 years at one snapshot a second, and leaves a bit for a flag in the layer list. */
+    private static final int NUMBER_MAX = 1_000_000_000;
+
+    /** The highest number of a snapshot. An older server would take a number for a slot. */
+    public static int numberMax(NamespaceTables tables) {
+        return MetadataFormat.isNewest(tables) ? NUMBER_MAX : InodeId.SLOT_MAX;
+    }
 
     /** A snapshot that is not hidden. */
     public SnapshotRow(

@@ -1,6 +1,8 @@
 package org.keelfs.schema;
 
+import java.util.Collections;
 import java.util.List;
+import java.util.Set;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.ChunkId;
@@ -20,12 +22,21 @@ public interface SnapshotTables {
     /** The snapshots of all volumes, by volume and age. */
     List<SnapshotRow> all();
 
-    /**
-     * Allocates this many snapshot numbers, and returns the last one, which may exceed the limit.
-     */
-    int drawNumbers(int volume, int count);
+    /** The last snapshot number that was allocated, or 0. */
+    int lastNumber(int volume);
 
-    /** Records a snapshot of the present rows. Its number is above those of all others. */
+    /**
+     * Allocates at least this many snapshot numbers, and returns the last one, whose slot no
+     * snapshot has. It may exceed {@link SnapshotRow#numberMax}.
+     */
+    default int drawNumbers(int volume, int count) {
+        return drawNumbers(volume, count, Collections.emptySet());
+    }
+
+    /** As {@link #drawNumbers(int, int)}, but also skips the numbers with one of these slots. */
+    int drawNumbers(int volume, int count, Set<Integer> avoided);
+
+    /** Records a snapshot of the present rows. It has the highest number, and a free slot. */
     void add(SnapshotRow row);
 
     /**

@@ -31,6 +31,7 @@ public final class AttributesCodec {
                 .setBtimeNs(attributes.btimeNs())
                 .setFlags(attributes.flags())
                 .setVersion(attributes.version())
+                .setSnapshot(attributes.snapshot())
                 .build();
     }
 
@@ -58,7 +59,8 @@ public final class AttributesCodec {
                 attr.getCtimeNs(),
                 attr.getBtimeNs(),
                 attr.getFlags(),
-                attr.getVersion());
+                attr.getVersion(),
+                attr.getSnapshot());
     }
 
     public static CallerValue encode(Caller caller) {

@@ -308,7 +308,7 @@ final class TermServices {
             BackupHolds.Policy policy,
             UserService users) {
         Executor readers = around.readers();
-        var maker = new SnapshotMaker(context, sessions, table, layouts, devices);
+        var maker = new SnapshotMaker(context, sessions, leases, layouts, devices);
         var deletions = new SnapshotDeletions(context, maker);
         var scheduler =
                 new SnapshotScheduler(context, maker, deletions, audit, marks::hasHeardMost);

@@ -130,8 +130,13 @@ final class OldNumbersTest {
         assertEquals(0, server.createVolume("other").getErrno());
         TestServer.Mount stranger = server.mount("stranger", "other");
         for (long live : List.of(0L, attacker.root, own, InodeId.LIVE_MAX)) {
-            for (int number : List.of(snapshot, snapshot + 1, InodeId.SNAPSHOT_MAX + 1)) {
-                long inode = new InodeId(live).inSnapshot(number).value();
+            var id = new InodeId(live);
+            for (InodeId old :
+                    List.of(
+                            id.inSnapshot(snapshot),
+                            id.inSnapshot(snapshot + 1),
+                            id.snapshotDirectory())) {
+                long inode = old.value();
                 assertEquals(
                         Errno.ESTALE.number(), RawCommands.getInode(stranger, inode).getErrno());
                 assertEquals(Errno.ESTALE.number(), RawCommands.list(stranger, inode).getErrno());

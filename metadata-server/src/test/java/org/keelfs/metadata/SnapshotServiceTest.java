@@ -32,6 +32,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
+import java.util.function.IntToLongFunction;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
@@ -40,6 +41,8 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.base.Errno;
 import org.keelfs.base.Futures;
+import org.keelfs.metadata.store.RocksStore;
+import org.keelfs.metadata.store.StoreBudget;
 import org.keelfs.model.Caller;
 import org.keelfs.model.IdRanges;
 import org.keelfs.model.InodeId;
@@ -52,6 +55,9 @@ import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.Rpcs;
+import org.keelfs.schema.Counter;
+import org.keelfs.schema.MetadataFormat;
+import org.keelfs.schema.SnapshotRow;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.proto.MetadataProto.Command;
 import org.keelfs.wire.proto.MetadataProto.Layout;
@@ -290,6 +296,77 @@ final class SnapshotServiceTest {
         assertEquals(0, delete(admin, first.getSnapshot().getNumber()));
         assertEquals(0, delete(admin, first.getSnapshot().getNumber()));
         assertTrue(snapshot(name) > first.getSnapshot().getNumber());
+    }
+
+    @Test
+    void aSlotIsReusedOnlyWhenNoSnapshotAndNoLeaseHasIt() throws Exception {
+        server.stop();
+        try (var store = RocksStore.open(directory.resolve("data/store"), StoreBudget.SMALL)) {
+            var _ =
+                    store.change(
+                            tables -> {
+                                tables.putCounter(Counter.FORMAT, MetadataFormat.NEWEST);
+                                int volume = tables.volumes().getFirst().id();
+                                tables.snapshots()
+                                        .add(
+                                                new SnapshotRow(
+                                                        volume,
+                                                        2,
+                                                        "kept",
+                                                        0,
+                                                        false,
+                                                        false,
+                                                        new byte[0]));
+                                tables.snapshots()
+                                        .add(
+                                                new SnapshotRow(
+                                                        volume,
+                                                        3,
+                                                        "leased",
+                                                        0,
+                                                        false,
+                                                        false,
+                                                        new byte[0]));
+                                tables.snapshots()
+                                        .add(
+                                                new SnapshotRow(
+                                                        volume,
+                                                        4,
+                                                        "returned",
+                                                        0,
+                                                        false,
+                                                        false,
+                                                        new byte[0]));
+                                return tables.snapshots().drawNumbers(volume, InodeId.SLOT_MAX);
+                            });
+            store.sync();
+        }
+        server.changed.put("lease-term", "60s");
+        server.start();
+        admin = server.connect("admin", Role.ADMIN);
+        TestServer.Mount mount = server.mount("mount");
+        IntToLongFunction rootIn = number -> new InodeId(mount.root).inSnapshot(number).value();
+        for (int number = 2; number <= 4; number++) {
+            assertEquals(0, mount.acquire(rootIn.applyAsLong(number), LeaseMode.READ).getErrno());
+        }
+        assertEquals(0, delete(admin, 3));
+        assertEquals(0, delete(admin, 4));
+        await().until(() -> names().size() == 1);
+        // This makes the server drop the lease of a removed live inode.
+        var _ = mount.submit(RawCommands.pin(rootIn.applyAsLong(3), false));
+
+        assertEquals(InodeId.SLOT_MAX + 1, snapshot("first"));
+        assertEquals(rootIn.applyAsLong(3), mount.recalled().getInode());
+        var _ = mount.giveBack(mount.recalled());
+        int later = snapshot("later");
+        assertEquals(InodeId.SLOT_MAX + 4, later);
+        var granted = mount.acquire(rootIn.applyAsLong(4), LeaseMode.READ);
+        assertEquals(later, granted.getInode().getSnapshot());
+        assertEquals(0, granted.getLease().getCertainSince());
+
+        assertEquals(0, delete(admin, 4));
+        assertEquals(List.of("kept", "first", "later"), names());
+        assertEquals(0, RawCommands.getInode(mount, rootIn.applyAsLong(later)).getErrno());
     }
 
     /** The layer has rows for several steps. The older snapshot reads all of them. */

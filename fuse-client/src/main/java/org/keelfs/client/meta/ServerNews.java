@@ -46,14 +46,14 @@ public final class ServerNews {
             }
             shownAskedNs = askedNs;
             hides = shownSnapshot == 0 && inode.isInSnapshot();
-            shownSnapshot = inode.snapshot();
+            shownSnapshot = inode.slot();
         }
         if (hides) {
             onLiveTreeHidden.run();
         }
     }
 
-    /** The number of the snapshot that replaces the live tree of a mirror's copy, or 0. */
+    /** The slot of the snapshot that replaces the live tree of a mirror's copy, or 0. */
     public int shownSnapshot() {
         return shownSnapshot;
     }

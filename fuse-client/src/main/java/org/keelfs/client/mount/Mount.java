@@ -184,7 +184,7 @@ public final class Mount {
         stack.takeover().asFirst(ProcessHandle.current().pid());
         lostAndFound.start();
         spools.start(SPOOL_WAIT);
-        start(subtree.open(stack), false);
+        start(subtree.open(stack.fileSystem(), this::filesAt), false);
         Runtime.getRuntime().addShutdownHook(new Thread(this::onShutdown, "keelfs-stop"));
         KernelConnection connection =
                 adapter instanceof KernelMount kernel ? kernel.connection() : null;
@@ -237,7 +237,7 @@ public final class Mount {
      */
     Duration startAgain(InodeId top, boolean isExported, long pausedNs) {
         UnsavedFiles.delete(config.stateDir());
-        FileSystem files = subtree.openAt(stack, top);
+        FileSystem files = subtree.openAt(filesAt(top), top);
         Duration paused = restarts.allowAfter(() -> start(files, isExported), pausedNs);
         stack.onTakenOver();
         spools.start(Duration.ZERO);
@@ -312,6 +312,13 @@ public final class Mount {
      */
     public static void takeOver(Path stateDir) throws IOException {
         MountIdentity.disown(stateDir);
+    }
+
+    /** The jnr adapter works with paths, so the kernel refers to none of its inodes. */
+    private FileSystem filesAt(InodeId top) {
+FileSystem files = stack.fileSystemAt(top);
+        return adapter instanceof KernelMount
+                ? new StaleSnapshots(files, stack.vfs()) : files;
     }
 
     private FileSystem forKernel(FileSystem shown, boolean isExported) {

@@ -1,5 +1,6 @@
 package org.keelfs.client.mount;
 
+import java.util.function.Function;
 import java.util.List;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -39,8 +40,9 @@ final class Subtree {
     /**
      * Finds the directory, and returns the file system below it. Throws ENOENT, ENOTDIR or EACCES.
      */
-    FileSystem open(ClientStack stack) {
-        return openAt(stack, find(stack.fileSystem()));
+    FileSystem open(FileSystem volume, Function<InodeId, FileSystem> filesAt) {
+InodeId directory = find(volume);
+return openAt(filesAt.apply(directory), directory);
     }
 
     /** Returns the file system below a directory that an earlier process has found. */
@@ -85,7 +87,7 @@ final class Subtree {
         if (nodeid.equals(InodeId.ROOT)) {
             return top;
         }
-        return isOfOneSnapshot() ? nodeid.inSnapshot(top.snapshot()) : nodeid;
+        return isOfOneSnapshot() ? nodeid.inSnapshot(top.slot()) : nodeid;
     }
 
     /** The kernel's number of an inode. */

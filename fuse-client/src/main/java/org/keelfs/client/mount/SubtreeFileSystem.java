@@ -49,6 +49,10 @@ final class SubtreeFileSystem extends ForwardingFileSystem {
     @Override
     public Entry lookup(Call call, InodeId parent, Name name) {
         boolean leaves = parent.equals(InodeId.ROOT) && name.equals(DOT_DOT);
+        if (name.equals(DOT) && in(InodeId.ROOT).isInSnapshot()) {
+            // A file handle must not lead into a later snapshot that has the slot of this one.
+            var _ = super.getAttributes(call, InodeId.ROOT, false);
+        }
         Entry found = super.lookup(call, parent, leaves ? DOT : name);
         Entry shown = out(found);
         // The file handle of a directory outside leads up to the root of the volume.

@@ -67,15 +67,17 @@ public final class SnapshotExport {
 
     /**
      * Returns a unique id for a snapshot, because its name can be reused. The birth time of the
-     * root distinguishes volumes, and the root's inode number distinguishes their snapshots.
+     * root distinguishes volumes, and the root's inode number and generation distinguish their
+     * snapshots. Generation 0 is left out, as in the ids of earlier releases.
      */
     public String idOf(String snapshot) {
         Attributes root = rootOf(snapshot);
-        return "%s/%x-%x"
+        return "%s/%x-%x%s"
                 .formatted(
                         EntryPath.escape(EntryPath.raw(Name.of(snapshot).bytes())),
                         root.btimeNs(),
-                        root.inode().value());
+                        root.inode().value(),
+                        root.generation() == 0 ? "" : "-" + root.generation());
     }
 
     /** Writes the whole snapshot. */
@@ -87,17 +89,16 @@ public final class SnapshotExport {
     public void writeChangesTo(OutputStream out, String since, VolumeSnapshots snapshots)
             throws IOException {
         String older = idOf(since);
-        int from = rootOf(since).inode().snapshot();
-        if (from >= tree.top().snapshot()) {
+        int from = rootOf(since).snapshot();
+        int to = tree.attributes(tree.top()).snapshot();
+        if (from >= to) {
             throw new TransferException(
                     Errno.EINVAL,
                     "the snapshot '%s' is not older than '%s'".formatted(since, name));
         }
         var changes = new ArrayList<ChangePlan.ChangedPaths>();
         snapshots.diff(
-                from,
-                tree.top().snapshot(),
-                change -> changes.add(withFlags(ChangePlan.ChangedPaths.of(change))));
+                from, to, change -> changes.add(withFlags(ChangePlan.ChangedPaths.of(change))));
         var plan = new ChangePlan(changes);
         write(
                 out,

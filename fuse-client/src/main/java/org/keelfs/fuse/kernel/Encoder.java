@@ -61,7 +61,7 @@ final class Encoder {
     static int entry(ByteBuffer out, int at, Entry entry, boolean mayKeepNames) {
         long entryValidNs = mayKeepNames ? entry.entryValidNs() : 0;
         out.putLong(at + EntryOut.NODEID, entry.attributes().inode().value());
-        out.putLong(at + EntryOut.GENERATION, 0);
+        out.putLong(at + EntryOut.GENERATION, entry.attributes().generation());
         out.putLong(at + EntryOut.ENTRY_VALID, seconds(entryValidNs));
         out.putLong(at + EntryOut.ATTR_VALID, seconds(entry.attributesValidNs()));
         out.putInt(at + EntryOut.ENTRY_VALID_NSEC, nanos(entryValidNs));

@@ -214,7 +214,7 @@ final class SimSnapshots {
 
     /** A client has read a whole chunk of an old file. */
     void onRead(ChunkPosition at, List<Long> values) {
-        int number = at.inode().snapshot();
+        int number = at.inode().slot();
         cluster.trace("snapshot %d has %s in chunk %d", number, values, at.index());
         for (int i = 0; i < values.size(); i++) {
             Objects.requireNonNull(reads.get(number))

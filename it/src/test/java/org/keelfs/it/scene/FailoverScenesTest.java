@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.keelfs.it.system.host.VirtualTime.MS;
 import static org.keelfs.it.system.host.VirtualTime.S;
@@ -17,14 +18,19 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
+import org.keelfs.base.Errno;
 import org.keelfs.base.FileTrees;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.client.api.FileLock;
+import org.keelfs.client.api.OpenFlags;
 import org.keelfs.it.cluster.Tags;
 import org.keelfs.it.system.Simulation;
 import org.keelfs.it.system.cluster.FaultInjector.Injected;
@@ -33,8 +39,12 @@ import org.keelfs.it.system.cluster.MountHost;
 import org.keelfs.it.system.cluster.ServerHost;
 import org.keelfs.it.system.cluster.SimulatedCluster;
 import org.keelfs.it.system.cluster.SimulatedCluster.Finished;
+import org.keelfs.it.system.host.VirtualProcess;
 import org.keelfs.it.system.host.VirtualTime;
 import org.keelfs.it.system.kernel.Descriptor;
+import org.keelfs.it.system.kernel.FailedCall;
+import org.keelfs.metadata.log.Transaction;
+import org.keelfs.metadata.raft.RatisLog;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 
@@ -271,6 +281,59 @@ final class FailoverScenesTest {
         cluster.require("snapshot remove first third");
         watch.await("no snapshot", status -> status.getSnapshots().getSnapshots() == 0);
         watch.assertNoSessionEnded();
+    }
+
+    /** The numbers wrap before each snapshot, so that they all compete for a few slots. */
+    @Scene(BUSY)
+    void snapshotsReuseSlotsAcrossAFailover(Simulation run) {
+        SimulatedCluster cluster = run.cluster();
+        var writer = MountShell.on(run, 1);
+        writer.append("file", "kept");
+        cluster.require("snapshot create kept");
+        Map<InodeId, Descriptor> opened = new HashMap<>();
+        int reused = 0;
+        for (int i = 0; i < 6; i++) {
+            if (i == 3) {
+                try (var _ = run.faults().begin(FaultKind.KILL, cluster.leader())) {
+                    writer.append("other", "after the failover");
+                }
+            }
+            String text = "new" + i;
+            writer.write("file", 0, text.getBytes(UTF_8));
+            wrapToTheFirstSlot(cluster.leader().process());
+            cluster.require("snapshot create now");
+
+            var reader = MountShell.on(run, 2);
+            int slot = reader.inode(".snapshots/now").slot();
+            assertEquals(List.of("kept", "now"), reader.list(".snapshots"));
+            InodeId inode = writer.inode("file").inSnapshot(slot);
+            if (opened.remove(inode) instanceof Descriptor old) {
+                assertEquals(
+                        Errno.ESTALE, assertThrows(FailedCall.class, () -> old.read(0, 4)).errno());
+                old.close();
+                reused++;
+            }
+            assertEquals(text, reader.text(".snapshots/now/file"));
+            assertEquals("kept", reader.text(".snapshots/kept/file"));
+            opened.put(inode, reader.process().open(inode, OpenFlags.READ_ONLY));
+            cluster.require("snapshot remove now");
+            new ClusterWatch(run)
+                    .await("one snapshot", status -> status.getSnapshots().getSnapshots() == 1);
+        }
+        assertTrue(reused >= 3, "slots were reused " + reused + " times");
+        opened.values().forEach(Descriptor::close);
+        cluster.require("fsck");
+    }
+
+    private static void wrapToTheFirstSlot(VirtualProcess leader) {
+        RatisLog log = Objects.requireNonNull(leader.newest(RatisLog.class));
+        Transaction<Integer> wrap =
+                tables -> {
+                    int volume = tables.volumes().getFirst().id();
+                    int slot = InodeId.slotOf(tables.snapshots().lastNumber(volume));
+                    return tables.snapshots().drawNumbers(volume, InodeId.SLOT_MAX - slot);
+                };
+        int _ = leader.call(() -> log.submitSynced(wrap).join());
     }
 
     @Scene(BUSY)

@@ -2,10 +2,13 @@ package org.keelfs.it.snapshot;
 
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -13,6 +16,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
@@ -29,6 +33,9 @@ import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.Shell;
 import org.keelfs.it.cluster.Tags;
+import org.keelfs.metadata.store.RocksStore;
+import org.keelfs.metadata.store.StoreBudget;
+import org.keelfs.model.InodeId;
 import org.keelfs.wire.proto.SnapshotProto.SnapshotValue;
 
 /** Programs on two mounts change files, and read their snapshots. */
@@ -45,7 +52,7 @@ final class SnapshotTest {
     private SnapshotHost host;
 
     @BeforeAll
-    void start() {
+    void start() throws IOException {
         cluster = Cluster.builder().mounts(2).start(directory.resolve("run"));
         cluster.environment()
                 .putAll(
@@ -55,6 +62,10 @@ final class SnapshotTest {
                                 "OTHER",
                                 cluster.mount(2).toString()));
         host = new SnapshotHost(cluster, "snapshots");
+        try (var text = SnapshotTest.class.getResourceAsStream("/posix/handles.c")) {
+            Files.copy(Objects.requireNonNull(text), directory.resolve("handles.c"));
+        }
+        sh("gcc -O1 -o $TWINS/handles $TWINS/handles.c");
     }
 
     @AfterAll
@@ -168,11 +179,8 @@ flock -s $S/file cat $S/file; [ "$(cd $S/../.. && pwd -P)" = $PWD/.snapshots ]; 
 
     /** An NFS server opens files by handles, also when the kernel knows none of their names. */
     @Test
-    void handlesOutliveTheMountButNotTheSnapshot() throws IOException {
-        try (var text = SnapshotTest.class.getResourceAsStream("/posix/handles.c")) {
-            Files.copy(Objects.requireNonNull(text), directory.resolve("handles.c"));
-        }
-        sh("gcc -O1 -o $TWINS/handles $TWINS/handles.c; mkdir -p h/sub; echo old >h/sub/file");
+    void handlesOutliveTheMountButNotTheSnapshot() {
+        sh("mkdir -p h/sub; echo old >h/sub/file");
         host.create("kept");
         SnapshotValue gone = host.create("gone");
         sh(
@@ -188,6 +196,77 @@ flock -s $S/file cat $S/file; [ "$(cd $S/../.. && pwd -P)" = $PWD/.snapshots ]; 
                 sh(
                         "for f in kept-h-sub-file kept-h-sub . gone-h gone-h-sub-file; do $TWINS/handles show $OTHER $TWINS/handle.$f; done"));
         assertEquals("", sh("find $OTHER -maxdepth 1 -name .snapshots"));
+    }
+
+    @Test
+    void whatIsLeftOfADeletedSnapshotStaysStaleWhenItsSlotIsReused() throws IOException {
+        sh("mkdir -p r/sub $TWINS/one; echo old >r/sub/file; echo old >r/open; touch r/gone");
+        host.create("kept");
+        SnapshotValue old = host.create("now");
+        Path one = directory.resolve("one");
+        String run = cluster.directory().toString();
+        var _ =
+                cluster.background(
+                        "mount", "main", one.toString(), "--dir", run, "-o", "snapshot=now");
+        await().atMost(Duration.ofSeconds(60)).until(() -> Files.exists(one.resolve("r")));
+        try (var open = FileChannel.open(cluster.mount(2).resolve(".snapshots/now/r/open"))) {
+            sh(
+"""
+for f in r r/sub/file; do $TWINS/handles save $OTHER .snapshots/now/$f $TWINS/old.${f##*/}; done
+cat $OTHER/.snapshots/now/r/{open,sub/file}; ls -l $OTHER/.snapshots/now/r $TWINS/one/r; echo new >r/sub/file; echo new >r/open; rm r/gone
+""");
+            host.delete(old);
+            // The first attempt finds leases in the slot, and recalls them.
+            assertFalse(createsInSlotOf(old));
+            await().atMost(SHELL).pollInSameThread().until(() -> createsInSlotOf(old));
+
+            assertThrows(IOException.class, () -> open.read(ByteBuffer.allocate(4), 0));
+            sh(
+"""
+stale() { for f in r file; do [ $($TWINS/handles show $OTHER $TWINS/old.$f) = ESTALE ]; done; fails Stale ls $TWINS/one; fails Stale cat $TWINS/one/r/open; }
+stale; N=$OTHER/.snapshots/now; diff -r r $N/r; stale; [ $(cat $OTHER/.snapshots/kept/r/open) = old ]
+$TWINS/handles save $OTHER .snapshots/now/r/sub/file $TWINS/new; [ $($TWINS/handles show $OTHER $TWINS/new) = new ]
+""");
+            // The lookups have made the kernel give up the old inode.
+            assertThrows(IOException.class, () -> open.read(ByteBuffer.allocate(4), 0));
+            assertThrows(IOException.class, open::close);
+        } finally {
+            cluster.keelfs("umount", one.toString()).orThrow();
+        }
+
+        String changes = cluster.admin("export", "now", "--since", "kept").orThrow();
+        assertTrue(
+                Pattern.compile("snapshot now/\\w+-\\w+-\\d+\n").matcher(changes).find(), changes);
+        sh("echo newer >r/open");
+        cluster.admin("restore", "/r", "--from", "now").orThrow();
+        assertEquals("new\n", sh("cat r/open"));
+    }
+
+    /** Makes the snapshot "now" anew after the numbers have wrapped to just before "kept". */
+    private boolean createsInSlotOf(SnapshotValue old) throws IOException {
+        host.stack.snapshots().list(false).getSnapshotsList().stream()
+                .skip(1)
+                .forEach(host::delete);
+        host.awaitCount(1);
+        cluster.stop("metadata1");
+        try (var store =
+                RocksStore.open(cluster.data("metadata1").resolve("store"), StoreBudget.SMALL)) {
+            var _ =
+                    store.change(
+                            tables -> {
+                                int volume = tables.volumes().getFirst().id();
+                                int ahead =
+                                        old.getNumber() - 2 - tables.snapshots().lastNumber(volume);
+                                return tables.snapshots()
+                                        .drawNumbers(
+                                                volume,
+                                                Math.floorMod(ahead, InodeId.SLOT_MAX)
+                                                        + InodeId.SLOT_MAX);
+                            });
+            store.sync();
+        }
+        cluster.startServer("metadata1");
+        return InodeId.slotOf(host.create("now").getNumber()) == InodeId.slotOf(old.getNumber());
     }
 
     @Test

@@ -275,8 +275,14 @@ public final class LeaseDriver implements LeaseEffects {
         return left;
     }
 
-    /** Releases the session's lease on a deleted inode, without a recall. */
+    /**
+     * Releases the session's lease on a deleted inode, without a recall. A lease in a snapshot
+     * stays, because it keeps the slot from being reused while the mount has cached the inode.
+     */
     public void drop(SessionId session, InodeId inode) {
+        if (inode.isInSnapshot()) {
+            return;
+        }
         long generation = held(session, inode).generation();
         var _ = giveBack(session, inode, new LeaseReturn(generation, LeaseMode.NONE, false));
     }
@@ -369,10 +375,11 @@ public final class LeaseDriver implements LeaseEffects {
         drain();
     }
 
-    /** See {@link LeaseTable#recallAll}. */
-    public void recallAll(SessionId session) {
-        table.recallAll(session, clock.nanoTime(), this);
+    /** See {@link LeaseTable#recall}. */
+    public List<InodeId> recall(SessionId session, Predicate<InodeId> matches) {
+        List<InodeId> found = table.recall(session, matches, clock.nanoTime(), this);
         drain();
+        return found;
     }
 
     public void evictNow(SessionId session, String why) {

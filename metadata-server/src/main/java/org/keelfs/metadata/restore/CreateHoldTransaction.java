@@ -4,7 +4,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import org.keelfs.metadata.log.Transaction;
-import org.keelfs.model.InodeId;
 import org.keelfs.schema.SnapshotRow;
 import org.keelfs.schema.Tables;
 import org.keelfs.schema.VolumeRow;
@@ -27,7 +26,7 @@ record CreateHoldTransaction(long id, Set<Integer> yielded, long nowMs)
         List<String> written = new ArrayList<>();
         for (VolumeRow volume : tables.volumes()) {
             int number = tables.snapshots().drawNumbers(volume.id(), 1);
-            if (number <= InodeId.SNAPSHOT_MAX) {
+            if (number <= SnapshotRow.numberMax(tables)) {
                 tables.snapshots()
                         .add(
                                 new SnapshotRow(

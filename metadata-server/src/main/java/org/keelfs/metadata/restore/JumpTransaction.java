@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.stream.IntStream;
 import org.keelfs.metadata.log.Transaction;
 import org.keelfs.schema.Counter;
+import org.keelfs.schema.MetadataFormat;
 import org.keelfs.schema.Tables;
 import org.keelfs.schema.VolumeRow;
 import org.keelfs.wire.proto.MetadataProto.LogMark;
@@ -31,8 +32,14 @@ public record JumpTransaction(LogMark mark) implements Transaction<Boolean> {
                     new Jump(Counter.NODE, 64),
                     new Jump(Counter.VOLUME, 64));
 
-    /** File handles of NFS contain the numbers of snapshots. */
-    private static final int SNAPSHOTS_MARGIN = 1_024;
+    /**
+     * File handles of NFS and exports contain the numbers of snapshots, which no mark has. This
+     * covers three weeks of two snapshots a minute.
+     */
+    private static final int SNAPSHOTS_MARGIN = 65_536;
+
+    /** The margin in an older format, whose numbers end with the slots. */
+    private static final int SLOTS_MARGIN = 1_024;
 
     /** A jump from the present counters. No start of a server has the id 0. */
     static JumpTransaction withoutMark(Tables tables) {
@@ -71,8 +78,9 @@ public record JumpTransaction(LogMark mark) implements Transaction<Boolean> {
             tables.putCounter(jump.counter, used + jump.margin);
         }
         tables.putMarkedPosition(mark.getStart(), Long.MAX_VALUE);
+        int snapshots = MetadataFormat.isNewest(tables) ? SNAPSHOTS_MARGIN : SLOTS_MARGIN;
         for (VolumeRow volume : tables.volumes()) {
-            int _ = tables.snapshots().drawNumbers(volume.id(), SNAPSHOTS_MARGIN);
+            int _ = tables.snapshots().drawNumbers(volume.id(), snapshots);
         }
         // The lost part may have used these invitations.
         tables.authority().invitations().forEach(tables.authority()::deleteInvitation);

@@ -674,9 +674,11 @@ public final class ReadService {
             return Wire.encode(LeaseState.none(lease.inode()));
         }
         long doubtful = shown.sectors() - shown.row().attributes().allocatedSectors();
+        // An earlier snapshot in this slot may have had other bytes under the same version.
+        boolean isReused = shown.row().attributes().generation() != 0;
         return Wire.encode(lease, shown.row().trimBound(), shown.writable()).toBuilder()
                 .setContended(leases.isContended(lease.inode()))
-                .setCertainSince(leases.certainSince(lease.inode()))
+                .setCertainSince(isReused ? 0 : leases.certainSince(lease.inode()))
                 .setDoubtfulSectors(Math.max(0, doubtful))
                 .build();
     }

@@ -8,7 +8,6 @@ import java.util.Locale;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.metadata.log.Transaction;
-import org.keelfs.model.InodeId;
 import org.keelfs.schema.SnapshotRow;
 import org.keelfs.schema.Tables;
 
@@ -55,10 +54,6 @@ public record CreateSnapshotTransaction(SnapshotRow row) implements Transaction<
     @Override
     public SnapshotRow apply(Tables tables) {
         List<String> taken = check(tables, row.volume(), row.name());
-        FsException.require(
-                row.number() <= InodeId.SNAPSHOT_MAX,
-                Errno.ENOSPC,
-                "the volume has used all numbers of snapshots");
         String first =
                 row.name().isEmpty()
                         ? TIME.format(Instant.ofEpochMilli(row.createdMs()))

@@ -4,6 +4,7 @@ import com.google.protobuf.MessageLite;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -16,18 +17,21 @@ import java.util.function.Function;
 import java.util.function.IntFunction;
 import java.util.function.LongFunction;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
 import org.keelfs.metadata.layout.Layouts;
+import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.lease.table.LeaseTable;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.log.Transaction;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
+import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.rpc.Rpc;
@@ -46,7 +50,7 @@ import org.keelfs.wire.proto.SnapshotProto.YieldRequest;
 /**
  * Creates a consistent snapshot of a volume while mounts keep writing to it. There are three steps:
  * the mounts sync, the writers yield their epochs while the server holds back new layouts, and a
- * single log record creates the snapshot. No lease is recalled and no mount is evicted, but an
+ * single log record creates the snapshot. It waits for no recall and evicts no mount, but an
  * unresponsive mount is suspended. Confined to the service's executor.
  */
 public final class SnapshotMaker {
@@ -63,6 +67,7 @@ public final class SnapshotMaker {
     private final MetadataLog log;
     private final Sessions sessions;
     private final LeaseTable leases;
+    private final LeaseDriver recalls;
     private final Layouts layouts;
 
     /** The futures of the snapshots in progress, by volume. */
@@ -85,10 +90,16 @@ public final class SnapshotMaker {
      * Allocates the snapshot's number in a record of its own. Otherwise a number could be reused
      * after a mount or a failed leader had revealed it for a snapshot that never became durable.
      */
-    private record DrawNumberTransaction(int volume) implements Transaction<Integer> {
+    private record DrawNumberTransaction(int volume, Set<Integer> avoided)
+            implements Transaction<Integer> {
         @Override
         public Integer apply(Tables tables) {
-            return tables.snapshots().drawNumbers(volume, 1);
+            int number = tables.snapshots().drawNumbers(volume, 1, avoided);
+            FsException.require(
+                    number <= SnapshotRow.numberMax(tables),
+                    Errno.ENOSPC,
+                    "the volume has used all numbers of snapshots");
+            return number;
         }
     }
 
@@ -98,14 +109,15 @@ public final class SnapshotMaker {
     public SnapshotMaker(
             ServiceContext context,
             Sessions sessions,
-            LeaseTable leases,
+            LeaseDriver leases,
             Layouts layouts,
             DeviceFences devices) {
         this.devices = devices;
         this.context = context;
         this.log = context.log();
         this.sessions = sessions;
-        this.leases = leases;
+        this.leases = leases.table();
+        this.recalls = leases;
         this.layouts = layouts;
         sessions.all().stream()
                 .filter(session -> session.privileges().role() != VolumeRole.READER)
@@ -138,7 +150,10 @@ public final class SnapshotMaker {
         var made =
                 forEachWriter(volume, session -> sync(session, unsynced))
                         .thenComposeAsync(
-                                _ -> log.submitSynced(new DrawNumberTransaction(volume)),
+                                _ ->
+                                        log.submitSynced(
+                                                new DrawNumberTransaction(
+                                                        volume, slotsInUse(volume))),
                                 context.executor())
                         .thenComposeAsync(
                                 number ->
@@ -162,6 +177,35 @@ public final class SnapshotMaker {
                         .whenCompleteAsync((_, _) -> making.remove(volume), context.executor());
         making.put(volume, made);
         return made;
+    }
+
+    /**
+     * Returns the slots under which a mount may have cached something, once slots are reused.
+     * Recalls the leases in deleted snapshots, so that their slots become free.
+     */
+    private Set<Integer> slotsInUse(int volume) {
+        if (log.read(tables -> tables.snapshots().lastNumber(volume)) < InodeId.SLOT_MAX) {
+            return Set.of();
+        }
+        Set<Integer> visible =
+                log.read(tables -> tables.snapshots().of(volume)).stream()
+                        .filter(SnapshotRow::isVisible)
+                        .map(row -> InodeId.slotOf(row.number()))
+                        .collect(Collectors.toSet());
+        Set<Integer> used = new HashSet<>(visible);
+        for (Session session : List.copyOf(sessions.all())) {
+            if (session.volume() == volume) {
+                recalls.recall(
+                                session.id(),
+                                inode -> inode.isInSnapshot() && !visible.contains(inode.slot()))
+                        .forEach(inode -> used.add(inode.slot()));
+            }
+        }
+        if (used.size() > InodeId.SLOT_MAX / 2) {
+            throw new RpcException(
+                    RpcStatus.BUSY, "mounts have yet to return their leases in deleted snapshots");
+        }
+        return used;
     }
 
     /**

@@ -3,6 +3,7 @@ package org.keelfs.metadata.tables;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.List;
+import org.keelfs.model.InodeId;
 import org.keelfs.schema.SnapshotRow;
 
 /**
@@ -61,14 +62,29 @@ record LayerList(int volume, byte[] value) {
         return 0;
     }
 
-    /** Whether this snapshot is neither hidden nor being deleted. */
-    boolean isVisible(int number) {
+    /** The snapshot that has this slot, or 0 if it is hidden, being deleted or absent. */
+    int visibleIn(int slot) {
+        int entry = entryOf(slot);
+        return entry == numberOf(entry) ? entry : 0;
+    }
+
+    /** Whether a snapshot has this slot, even if it is hidden or being deleted. */
+    boolean isTaken(int slot) {
+        return entryOf(slot) != 0;
+    }
+
+    private int entryOf(int slot) {
         for (int at = value.length - Integer.BYTES; at >= HEADER_BYTES; at -= Integer.BYTES) {
-            if (Keys.intAt(value, at) == number) {
-                return true;
+            int entry = Keys.intAt(value, at);
+            if (InodeId.slotOf(numberOf(entry)) == slot) {
+                return entry;
             }
         }
-        return false;
+        return 0;
+    }
+
+    private static int numberOf(int entry) {
+        return Math.abs(entry) & ~HIDDEN;
     }
 
     /** Whether this list matches the given snapshot rows. */
@@ -81,6 +97,6 @@ record LayerList(int volume, byte[] value) {
     int top() {
         return value.length == HEADER_BYTES
                 ? 0
-                : Math.abs(Keys.intAt(value, value.length - Integer.BYTES)) & ~HIDDEN;
+                : numberOf(Keys.intAt(value, value.length - Integer.BYTES));
     }
 }

@@ -15,7 +15,7 @@ import org.keelfs.schema.proto.Rows;
 /**
  * Presents snapshots as ordinary directory trees. It reads the rows of inodes in a snapshot, and
  * synthesizes the rows of the {@code .snapshots} directory, which is not stored. All inode numbers
- * in the keys and values that it returns include the snapshot number. A snapshot that is hidden or
+ * in the keys and values that it returns include the snapshot's slot. A snapshot that is hidden or
  * being deleted has no rows.
  */
 record OldRows(KeySpace keys, PastRows past) {
@@ -50,10 +50,12 @@ record OldRows(KeySpace keys, PastRows past) {
             return inode.toBuilder().setParent(parent).build().toByteArray();
         }
         if (row.family() == Family.LINK && isRoot) {
-            return link(id.snapshotDirectory(), DIRECTORY_POSITION + id.snapshot());
+            return link(id.snapshotDirectory(), DIRECTORY_POSITION + inode.getSnapshot());
         }
         byte[] value =
-                past.get(new RowKey(row.family(), withOwner(row.key(), id.live())), id.snapshot());
+                past.get(
+                        new RowKey(row.family(), withOwner(row.key(), id.live())),
+                        inode.getSnapshot());
         return value == null ? null : renumbered(id, row, value);
     }
 
@@ -73,7 +75,7 @@ record OldRows(KeySpace keys, PastRows past) {
             past.scan(
                     new RowKey(from.family(), withOwner(from.key(), id.live())),
                     end,
-                    id.snapshot(),
+                    inode.getSnapshot(),
                     (liveKey, value) -> {
                         byte[] key = withOwner(liveKey, id);
                         if (from.family() == Family.LINK && key.length > Long.BYTES) {
@@ -87,25 +89,26 @@ record OldRows(KeySpace keys, PastRows past) {
     }
 
     /**
-     * Returns the stored inode, or the live root for {@code .snapshots}. A file without links is
-     * treated as absent.
+     * Returns the stored inode with the number of its snapshot, or the live root for {@code
+     * .snapshots}. A file without links is treated as absent.
      */
     private Rows.@Nullable Inode inode(InodeId id) {
         RowKey row = RowKey.ofInode(id.live());
-        byte[] value =
-                id.isSnapshotDirectory()
-                        ? keys.get(row.family(), row.key())
-                        : past.get(row, id.snapshot());
-        if (value == null) {
-            return null;
+        Rows.Inode live = parse(keys.get(row.family(), row.key()));
+        if (id.isSnapshotDirectory()) {
+            return live != null && live.getParent() == id.live().value() ? live : null;
         }
-        Rows.Inode inode = RowMessages.parse(Rows.Inode.parser(), value);
-        boolean exists =
-                id.isSnapshotDirectory()
-                        ? inode.getParent() == id.live().value()
-                        : inode.getLinkCount() > 0
-                                && LayerList.of(keys, inode.getVolume()).isVisible(id.snapshot());
-        return exists ? inode : null;
+        // The meaning of a slot depends on the volume, which every version of the inode names.
+        Rows.Inode any = live != null ? live : parse(past.anyValue(row));
+        int snapshot = any == null ? 0 : LayerList.of(keys, any.getVolume()).visibleIn(id.slot());
+        Rows.Inode inode = snapshot == 0 ? null : parse(past.get(row, snapshot));
+        return inode != null && inode.getLinkCount() > 0
+                ? inode.toBuilder().setSnapshot(snapshot).build()
+                : null;
+    }
+
+    private static Rows.@Nullable Inode parse(byte @Nullable [] value) {
+        return value == null ? null : RowMessages.parse(Rows.Inode.parser(), value);
     }
 
     private static byte[] withOwner(byte[] key, InodeId owner) {
@@ -114,7 +117,7 @@ record OldRows(KeySpace keys, PastRows past) {
 
     /** Returns the number of another inode within the same snapshot. 0 is returned unchanged. */
     private static long beside(InodeId id, long other) {
-        return other == 0 ? 0 : new InodeId(other).inSnapshot(id.snapshot()).value();
+        return other == 0 ? 0 : new InodeId(other).inSnapshot(id.slot()).value();
     }
 
     private static byte[] renumbered(InodeId id, RowKey row, byte[] value) {

@@ -160,6 +160,13 @@ record PastRows(KeySpace keys) {
                 : keys.get(row.family, row.key);
     }
 
+    /** The oldest saved value of a row, or null if it is absent in all layers. */
+    byte @Nullable [] anyValue(RowKey row) {
+        var found = new ArrayList<RowVersion>(1);
+        forEachFrom(row, 0, version -> version.value == null || !found.add(version));
+        return found.isEmpty() ? null : found.getFirst().value;
+    }
+
     /** Whether a snapshot has this inode. */
     boolean has(InodeId inode, int snapshot, LayerList layers) {
         RowKey row = RowKey.ofInode(inode);

@@ -62,6 +62,7 @@ final class RowMessages {
                 .setBtimeNs(a.btimeNs())
                 .setFlags(a.flags())
                 .setVersion(a.version())
+                .setSnapshot(a.snapshot())
                 .setVolume(row.volume())
                 .setParent(row.parent().value())
                 .setNextPosition(row.nextPosition())
@@ -98,7 +99,8 @@ final class RowMessages {
                         in.getBtimeNs() + in.getCtimeOffsetNs(),
                         in.getBtimeNs(),
                         in.getFlags(),
-                        in.getVersion());
+                        in.getVersion(),
+                        in.getSnapshot());
         return new InodeRow(
                 attributes,
                 in.getVolume(),

@@ -5,6 +5,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Invariant;
@@ -91,18 +92,31 @@ final class StoredSnapshots implements SnapshotTables {
     }
 
     @Override
-    public int drawNumbers(int volume, int count) {
+    public int lastNumber(int volume) {
+        return LayerList.of(keys, volume).lastNumber();
+    }
+
+    @Override
+    public int drawNumbers(int volume, int count, Set<Integer> avoided) {
         LayerList layers = LayerList.of(keys, volume);
-        int last = Math.min(layers.lastNumber() + count, InodeId.SNAPSHOT_MAX + 1);
+        int end = SnapshotRow.numberMax(tables) + 1;
+        int last = Math.min(layers.lastNumber() + count, end);
+        while (last < end
+                && (layers.isTaken(InodeId.slotOf(last))
+                        || avoided.contains(InodeId.slotOf(last)))) {
+            last++;
+        }
         LayerList.put(keys, volume, last, layers.changedMs(), of(volume));
         return last;
     }
 
     @Override
     public void add(SnapshotRow row) {
+        LayerList layers = LayerList.of(keys, row.volume());
+        Invariant.check(row.number() > layers.top(), "snapshot %s is not the newest", row.number());
         Invariant.check(
-                row.number() > LayerList.of(keys, row.volume()).top(),
-                "snapshot %s is not the newest",
+                !layers.isTaken(InodeId.slotOf(row.number())),
+                "the slot of snapshot %s is taken",
                 row.number());
         put(
                 row.volume(),

@@ -161,7 +161,7 @@ public final class Narrowings {
                 unrecalled.remove(id);
             } else if (leases.table().isActive(id) && !leases.table().isGrace()) {
                 unrecalled.remove(id);
-                leases.recallAll(id);
+                var _ = leases.recall(id, _ -> true);
             }
         }
     }

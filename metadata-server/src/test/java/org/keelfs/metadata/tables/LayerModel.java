@@ -18,6 +18,7 @@ import org.keelfs.namespace.Removals;
 import org.keelfs.schema.ChunkMapEntry;
 import org.keelfs.schema.ChunkRow;
 import org.keelfs.schema.Counter;
+import org.keelfs.schema.MetadataFormat;
 import org.keelfs.schema.SnapshotRow;
 import org.keelfs.schema.Tables;
 
@@ -43,6 +44,7 @@ final class LayerModel {
     private final List<RandomChanges> volumes;
     private final Random random;
     private final LayerMutant mutant;
+    private boolean wraps;
 
     LayerModel(long seed, LayerMutant mutant) {
         this.random = new Random(seed);
@@ -55,6 +57,12 @@ final class LayerModel {
         if (!holds) {
             throw new AssertionError(promise + ": " + detail.get());
         }
+    }
+
+    /** From now on, each number is drawn close to the slot of the previous one, but wrapped. */
+    void wrapNumbers() {
+        tables.putCounter(Counter.FORMAT, MetadataFormat.NEWEST);
+        wraps = true;
     }
 
     RandomChanges firstVolume() {
@@ -126,7 +134,8 @@ final class LayerModel {
     }
 
     SnapshotRow snapshot(RandomChanges volume) {
-        int number = tables.snapshots().drawNumbers(volume.volume, 1 + random.nextInt(200));
+        int count = wraps ? InodeId.SLOT_MAX - random.nextInt(4) : 1 + random.nextInt(200);
+        int number = tables.snapshots().drawNumbers(volume.volume, count);
         var row =
                 new SnapshotRow(volume.volume, number, "s" + number, 1, false, false, new byte[0]);
         copies.put(row, new TreeCopy(tables, volume.root, Integer.MAX_VALUE));

@@ -1,6 +1,7 @@
 package org.keelfs.metadata.tables;
 
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -13,11 +14,15 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.keelfs.model.FileType;
+import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.namespace.CreateCommand;
 import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.UnlinkCommand;
+import org.keelfs.schema.Counter;
+import org.keelfs.schema.MetadataFormat;
 import org.keelfs.schema.SnapshotRow;
+import org.keelfs.schema.SnapshotTables;
 
 /** Random changes, snapshots and deletions against full copies (DESIGN, "Snapshots"). */
 class LayerModelTest {
@@ -39,6 +44,30 @@ class LayerModelTest {
             long each = seed;
             assertDoesNotThrow(() -> play(each, LayerMutant.NONE), "seed " + seed);
         }
+    }
+
+    @Test
+    void noSnapshotChangesWhileSlotsAreReused() {
+        for (long seed = 1; seed <= 3; seed++) {
+            var model = new LayerModel(seed, LayerMutant.NONE);
+            model.wrapNumbers();
+            model.play(STEPS);
+            model.finish();
+        }
+    }
+
+    @Test
+    void numbersWrapOnlyAfterTheFormatSwitch() {
+        var tables = new StoredTables(new MemoryKeys());
+        SnapshotTables rows = tables.snapshots();
+        rows.add(new SnapshotRow(1, rows.drawNumbers(1, 2), "kept", 0, false, false, new byte[0]));
+        assertEquals(InodeId.SLOT_MAX + 1, rows.drawNumbers(1, 2 * InodeId.SLOT_MAX));
+        assertEquals(InodeId.SLOT_MAX, SnapshotRow.numberMax(tables));
+
+        tables.putCounter(Counter.FORMAT, MetadataFormat.NEWEST);
+        assertEquals(InodeId.SLOT_MAX + 3, rows.drawNumbers(1, 1));
+        int max = SnapshotRow.numberMax(tables);
+        assertEquals(max + 1, rows.drawNumbers(1, max));
     }
 
     /** The old versions of one directory fill several pages of a scan. */

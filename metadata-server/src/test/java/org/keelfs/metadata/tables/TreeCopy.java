@@ -41,9 +41,7 @@ final class TreeCopy {
 
     /** A number that does not belong to the tree's snapshot spoils the copy. */
     private long plain(InodeId id) {
-        return id.snapshot() == root.snapshot() || id.value() == 0
-                ? id.live().value()
-                : -id.value();
+        return id.slot() == root.slot() || id.value() == 0 ? id.live().value() : -id.value();
     }
 
     private List<Object> plain(EntryRow entry) {
@@ -61,6 +59,7 @@ final class TreeCopy {
         answers.add(
                 RowMessages.parse(Rows.Inode.parser(), RowMessages.encode(row)).toBuilder()
                         .clearParent()
+                        .clearSnapshot()
                         .build());
         if (!id.equals(root)) {
             answers.add(plain(row.parent()));

@@ -25,6 +25,7 @@ import org.keelfs.client.mount.AdapterParts;
 import org.keelfs.client.mount.ClientKind;
 import org.keelfs.client.mount.ClientStack;
 import org.keelfs.client.mount.MountConfig;
+import org.keelfs.client.mount.StaleSnapshots;
 import org.keelfs.client.restart.MountRecord;
 import org.keelfs.client.restart.MountRecord.Facts;
 import org.keelfs.client.restart.PrivateMemory;
@@ -175,8 +176,8 @@ final class MountProcesses {
     }
 
     private void serve(Daemon daemon) {
-        kernel.connection()
-                .connect(daemon.process, daemon.stack.fileSystem(), daemon.stack.requests());
+        var files = new StaleSnapshots(daemon.stack.fileSystem(), daemon.stack.vfs());
+        kernel.connection().connect(daemon.process, files, daemon.stack.requests());
     }
 
     /**

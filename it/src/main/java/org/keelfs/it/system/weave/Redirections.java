@@ -116,6 +116,7 @@ final class Redirections {
     static final Set<String> WATCHED =
             Set.of(
                     "org/keelfs/metadata/lease/table/LeaseTable.<init>",
+                    "org/keelfs/metadata/raft/RatisLog.<init>",
                     "org/keelfs/client/lease/Leases.<init>",
                     "org/keelfs/client/meta/MetadataSession.<init>",
                     "org/keelfs/metadata/join/JoinPort.<init>");

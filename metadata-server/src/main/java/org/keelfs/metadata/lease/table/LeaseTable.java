@@ -8,6 +8,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Invariant;
 import org.keelfs.lease.LeaseMode;
@@ -104,15 +105,27 @@ public final class LeaseTable {
         lastEviction = lastEpoch.getAsLong();
     }
 
-    /** Recalls all leases of an active session, except those on file locks. */
-    public void recallAll(SessionId id, long nowNs, LeaseEffects out) {
-        for (HeldLease lease :
-                List.copyOf(Objects.requireNonNull(sessions.get(id)).leases.values())) {
-            if (lease.object instanceof InodeId) {
-                queues.recall(lease, LeaseMode.NONE, nowNs, out);
-            }
+    /**
+     * Returns those of a session's leased inodes that match, and recalls them if the session is
+     * active. Leases on file locks stay.
+     */
+    public List<InodeId> recall(
+            SessionId id, Predicate<InodeId> matches, long nowNs, LeaseEffects out) {
+        if (!(sessions.get(id) instanceof LeaseSession session)) {
+            return List.of();
         }
-        queues.settle(nowNs, out);
+        List<HeldLease> found =
+                session.leases.values().stream()
+                        .filter(
+                                lease ->
+                                        lease.object instanceof InodeId inode
+                                                && matches.test(inode))
+                        .toList();
+        if (session.isActive()) {
+            found.forEach(lease -> queues.recall(lease, LeaseMode.NONE, nowNs, out));
+            queues.settle(nowNs, out);
+        }
+        return found.stream().map(lease -> lease.object.inode()).toList();
     }
 
     /**
