@@ -34,6 +34,13 @@ public final class ExportCommand implements Callable<Integer> {
                     "Write only the changes since this snapshot; needs the role root, or the owner of a private volume.")
     @Nullable String since;
 
+    @Option(
+            names = "--whole-files",
+            description =
+                    "With --since, write each changed file in full instead of its changed sectors,"
+                            + " as GNU tar and releases before 0.4.0 need it.")
+    boolean sendsWholeFiles;
+
     @Override
     public Integer call() throws IOException {
         if (TerminalLine.isTerminal(1)) {
@@ -53,7 +60,7 @@ public final class ExportCommand implements Callable<Integer> {
             if (since == null) {
                 export.writeTo(out);
             } else {
-                export.writeChangesTo(out, since, session.snapshots());
+                export.writeChangesTo(out, since, session.snapshots(), sendsWholeFiles ? null : session.chunkMaps());
             }
         }
         return ExitCode.OK;

@@ -1,8 +1,13 @@
 package org.keelfs.client.pack;
 
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Function;
 import org.keelfs.client.api.Call;
+import org.keelfs.client.pack.SectorComparison.ChangedRange;
 import org.keelfs.client.quorum.ChunkIo;
 import org.keelfs.client.quorum.ChunkMapPage;
+import org.keelfs.client.quorum.RepackedException;
 import org.keelfs.model.InodeId;
 import org.keelfs.wire.MessageLimits;
 
@@ -23,6 +28,21 @@ public record ChunkMapComparison(ChunkIo io, PackedFiles files) {
             }
             first = left.indexes().getLast() + 1;
         }
+    }
+
+    /**
+     * Returns the ranges that may differ between the first bytes of two files in snapshots, in
+     * ascending order. Returns empty if the files share no data, or if there are too many ranges.
+     */
+    public Optional<List<ChangedRange>> changedRanges(
+            Call call, InodeId older, InodeId newer, long bytes, int rangesMax) {
+        Function<InodeId, Optional<List<ChangedRange>>> withOlder =
+                then ->
+                        files.underLease(
+                                call,
+                                newer,
+                                now -> new SectorComparison(io, then, now, bytes).run(rangesMax));
+        return RepackedException.retrying(() -> files.underLease(call, older, withOlder));
     }
 
     private ChunkMapPage page(Call call, InodeId inode, long first) {

@@ -199,6 +199,12 @@ final class Baselines {
         }
     }
 
+    /** Returns the tree as the snapshot of a baseline has it. */
+    Volume treeIn(String baseline) {
+        Volume root = rootOf(snapshotOf(baseline));
+        return root.below(root.directory(top));
+    }
+
     private Volume rootOf(SnapshotValue snapshot) {
         var path = EntryPath.of(List.of(Name.SNAPSHOTS, Name.of(snapshot.getName())));
         return tree.below(tree.below(InodeId.ROOT).directory(path));

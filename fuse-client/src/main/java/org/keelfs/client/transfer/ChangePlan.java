@@ -9,6 +9,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.client.changes.InodeChange;
@@ -68,8 +69,13 @@ final class ChangePlan {
 
     private final SortedMap<EntryPath, @Nullable EntryPath> entries = new TreeMap<>();
     private final List<OldName> oldNames = new ArrayList<>();
+    private final SortedMap<EntryPath, EntryPath> patches = new TreeMap<>();
 
-    ChangePlan(List<ChangedPaths> changes) {
+    /**
+     * @param isPatched whether to plan a patch for a regular file of both snapshots that has new
+     *     contents
+     */
+    ChangePlan(List<ChangedPaths> changes, Predicate<ChangedPaths> isPatched) {
         for (ChangedPaths change : changes) {
             if (change.type() == FileType.DIRECTORY && !change.before().isEmpty()) {
                 directories.put(
@@ -83,7 +89,7 @@ final class ChangePlan {
             switch (change.type()) {
                 case DIRECTORY -> planDirectory(change);
                 case SOCKET -> sockets.addAll(change.after());
-                default -> filesThatGo.addAll(planFile(change));
+                default -> filesThatGo.addAll(planFile(change, isPatched));
             }
         }
         // An old path that an entry of the stream replaces is left in place until that entry is
@@ -116,6 +122,11 @@ final class ChangePlan {
         return entries;
     }
 
+    /** The entries that may be patches, each with the old path of its base. */
+    SortedMap<EntryPath, EntryPath> patches() {
+        return patches;
+    }
+
     private void addDirectory(@Nullable EntryPath directory) {
         if (directory != null) {
             entries.put(directory, null);
@@ -136,7 +147,7 @@ final class ChangePlan {
     }
 
     /** Plans the entries of a changed file, and returns the old paths that it does not keep. */
-    private List<EntryPath> planFile(ChangedPaths change) {
+    private List<EntryPath> planFile(ChangedPaths change, Predicate<ChangedPaths> isPatched) {
         List<EntryPath> after = change.after().stream().sorted().toList();
         if (after.isEmpty()) {
             return change.before();
@@ -146,7 +157,11 @@ final class ChangePlan {
                 || change.type() != FileType.REGULAR) {
             after.forEach(path -> entries.put(path, after.getFirst()));
             entries.put(after.getFirst(), null);
-            return change.before();
+            return !change.before().isEmpty()
+                            && change.type() == FileType.REGULAR
+                            && isPatched.test(change)
+                    ? planPatch(change.before(), after.getFirst())
+                    : change.before();
         }
         // The destination already has the data. One link stays or is moved, and the other paths
         // become hard links to it.
@@ -167,6 +182,23 @@ final class ChangePlan {
                 .filter(path -> change.hasNewAttributes() || !path.equals(first))
                 .forEach(path -> entries.put(path, first));
         return change.before().stream().filter(path -> !path.equals(old)).toList();
+    }
+
+    /**
+     * Brings one link of the base to the path of its patch, where an import without a snapshot finds
+     * it. Returns the other old paths.
+     */
+    private List<EntryPath> planPatch(List<EntryPath> before, EntryPath path) {
+        EntryPath base =
+                before.stream()
+                        .filter(old -> path.equals(placeOf(old)))
+                        .findFirst()
+                        .orElse(before.getFirst());
+        if (!path.equals(placeOf(base))) {
+            oldNames.add(new OldName(base, false, path));
+        }
+        patches.put(path, base);
+        return before.stream().filter(old -> !old.equals(base)).toList();
     }
 
     /**

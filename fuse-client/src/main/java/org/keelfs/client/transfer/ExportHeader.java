@@ -2,7 +2,9 @@ package org.keelfs.client.transfer;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -13,8 +15,8 @@ import org.keelfs.client.volume.EntryPath;
 
 /**
  * Writes and parses the information that an export adds to its tar stream: the exported snapshot
- * and, with {@code --since}, the older snapshot and the paths that were moved or removed. The lines
- * are stored as comments in global headers before the first entry. Used by one thread.
+ * and, with {@code --since}, the older snapshot, the paths that were moved or removed, and the bases
+ * of the patches. The lines are stored as comments in global headers before the first entry. Used by one thread.
  */
 final class ExportHeader {
     /** The final comment of an export that omitted some entries. */
@@ -43,6 +45,7 @@ final class ExportHeader {
     private static final Pattern FORMAT_COMMENT = Pattern.compile(PREFIX + "format ([0-9]{1,9})");
 
     private final List<OldName> oldNames = new ArrayList<>();
+    private final Map<EntryPath, PatchBase> bases = new TreeMap<>();
     private final Set<EntryPath> unreadable = new TreeSet<>();
     private @Nullable String snapshot;
     private @Nullable String since;
@@ -56,6 +59,14 @@ final class ExportHeader {
      */
     record OldName(EntryPath from, boolean isDirectory, @Nullable EntryPath to) {}
 
+    /**
+     * The older version of a file that the stream may have a patch for.
+     *
+     * @param path the path of the patch
+     * @param from the path in the older snapshot
+     */
+    record PatchBase(EntryPath path, EntryPath from, long size, long mtimeNs) {}
+
     /** The first comment of an export, which has a record to itself. */
     static String format() {
         return PREFIX + "format " + FORMAT;
@@ -64,7 +75,7 @@ final class ExportHeader {
     /**
      * @param snapshot must be a single word, as must {@code since}
      */
-    static List<String> lines(String snapshot, @Nullable String since, List<OldName> oldNames) {
+    static List<String> lines(String snapshot, @Nullable String since, List<OldName> oldNames, List<PatchBase> bases) {
         var lines = new ArrayList<>(List.of(PREFIX + "snapshot " + snapshot));
         if (since != null) {
             lines.add(PREFIX + "since " + since);
@@ -77,6 +88,17 @@ final class ExportHeader {
                     old.to() instanceof EntryPath to
                             ? PREFIX + "move " + what + " " + EntryPath.escape(to.raw())
                             : PREFIX + "remove " + what);
+        }
+        // A release that cannot apply patches refuses these lines, before it changes anything.
+        for (PatchBase base : bases) {
+            lines.add(
+                    String.join(
+                            " ",
+                            PREFIX + "base",
+                            EntryPath.escape(base.path().raw()),
+                            EntryPath.escape(base.from().raw()),
+                            Long.toString(base.size()),
+                            Long.toString(base.mtimeNs())));
         }
         requireCapacity(lines.stream().mapToLong(String::length).sum());
         return lines;
@@ -141,6 +163,14 @@ final class ExportHeader {
                     oldNames.add(
                             new OldName(
                                     path(words[3]), words[2].equals("directory"), path(words[4])));
+            case "base6" ->
+                    bases.put(
+                            path(words[2]),
+                            new PatchBase(
+                                    path(words[2]),
+                                    path(words[3]),
+                                    Long.parseLong(words[4]),
+                                    Long.parseLong(words[5])));
             default -> throw new IllegalArgumentException("an unknown line");
         }
     }
@@ -167,6 +197,11 @@ final class ExportHeader {
 
     List<OldName> oldNames() {
         return List.copyOf(oldNames);
+    }
+
+    /** The bases, by the paths of their patches. */
+    Map<EntryPath, PatchBase> bases() {
+        return new TreeMap<>(bases);
     }
 
     boolean isIncomplete() {

@@ -16,12 +16,14 @@ import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.IntConsumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
 import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.api.OpenFlags;
+import org.keelfs.client.transfer.PatchPlanner.ChangedPart;
 import org.keelfs.client.transfer.TreeSource.DataRange;
 import org.keelfs.client.volume.EntryPath;
 import org.keelfs.client.volume.Volume;
@@ -69,8 +71,9 @@ final class ExportWriter implements AutoCloseable {
 
     /**
      * @param linkTo see {@link TreeEntry}
+     * @param changes runs on a worker thread, and returns null unless the file is sent as a patch
      */
-    void add(EntryPath path, Attributes file, @Nullable EntryPath linkTo) throws IOException {
+    void add(EntryPath path, Attributes file, @Nullable EntryPath linkTo, Supplier<@Nullable ChangedPart> changes) throws IOException {
         if (file.type() == FileType.SOCKET) {
             report.onSocket(path);
             return;
@@ -78,7 +81,7 @@ final class ExportWriter implements AutoCloseable {
         if (ahead.size() == AHEAD_MAX) {
             writeNext();
         }
-        ahead.add(CompletableFuture.supplyAsync(() -> prepareOrNull(path, file, linkTo), workers));
+        ahead.add(CompletableFuture.supplyAsync(() -> prepareOrNull(path, file, linkTo, changes), workers));
     }
 
     /** Writes all files that were added. */
@@ -131,9 +134,9 @@ final class ExportWriter implements AutoCloseable {
     }
 
     private @Nullable Prepared prepareOrNull(
-            EntryPath path, Attributes file, @Nullable EntryPath linkTo) {
+            EntryPath path, Attributes file, @Nullable EntryPath linkTo, Supplier<@Nullable ChangedPart> changes) {
         try {
-            return prepare(path, file, linkTo);
+            return prepare(path, file, linkTo, changes.get());
         } catch (FsException e) {
             if (file.isRegular()) {
                 onFailure(path, e);
@@ -146,7 +149,7 @@ final class ExportWriter implements AutoCloseable {
         }
     }
 
-    private Prepared prepare(EntryPath path, Attributes file, @Nullable EntryPath linkTo)
+    private Prepared prepare(EntryPath path, Attributes file, @Nullable EntryPath linkTo, @Nullable ChangedPart patch)
             throws IOException {
         InodeId inode = file.inode();
         String target =
@@ -163,11 +166,14 @@ final class ExportWriter implements AutoCloseable {
                         file.size(),
                         target,
                         linkTo,
-                        tree.xattrs(inode));
+                        tree.xattrs(inode),
+ patch == null ? null : patch.holes());
         if (!file.isRegular() || linkTo != null || file.size() == 0) {
             return new Prepared(entry, List.of(), _ -> {});
         }
-        List<DataRange> ranges = rangesOf(file);
+        // Beyond the old size, timestamps prove nothing: data is stored before the size grows.
+        List<DataRange> ranges =
+                patch == null ? rangesOf(file, 0, List.of()) : rangesOf(file, patch.end(), patch.data());
         long stored = ranges.stream().mapToLong(DataRange::length).sum();
         if (stored > TarReader.SMALL_BYTES) {
             return new Prepared(entry, ranges, out -> copyOrPad(path, file, ranges, out));
@@ -178,17 +184,20 @@ final class ExportWriter implements AutoCloseable {
     }
 
     /**
-     * Returns the ranges of a file that hold data. Opening the file also checks read permission
-     * before its header is written.
+     * Returns the ranges of a file that hold data, from an offset on. Opening the file also checks
+     * read permission before its header is written.
+     *
+     * @param earlier ranges below that offset, with which the result begins
      */
-    private List<DataRange> rangesOf(Attributes file) {
+    private List<DataRange> rangesOf(Attributes file, long from, List<DataRange> earlier) {
         long handle = files.open(tree.call(), file.inode(), OpenFlags.READ_ONLY).handle();
         try {
-            if (file.allocatedSectors() * SECTOR_BYTES >= file.size()) {
-                return List.of(new DataRange(0, file.size()));
+            var ranges = new ArrayList<>(earlier);
+            if (from == file.size() || file.allocatedSectors() * SECTOR_BYTES >= file.size()) {
+                ranges.add(new DataRange(from, file.size() - from));
+                return ranges;
             }
-            var ranges = new ArrayList<DataRange>();
-            long at = seek(file, handle, 0, OpenFlags.SEEK_DATA);
+            long at = seek(file, handle, from, OpenFlags.SEEK_DATA);
             while (at < file.size()) {
                 // Leave space for one more range, which the stream's sparse map has at its end.
                 long end =

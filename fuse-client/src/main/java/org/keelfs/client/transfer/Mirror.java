@@ -272,9 +272,13 @@ final class Mirror {
 
     /**
      * Returns whether an entry can be written. An entry that only gives new attributes or a new
-     * hard link to a missing file cannot.
+     * hard link to a missing file cannot, and neither can a patch for it.
      */
     boolean onEntry(TreeEntry entry) {
+        // A finished import is repeated only for its missing files, and no longer has the bases.
+        if (entry.isPatch() && (missing.contains(entry.path()) || state().startsWith(DONE))) {
+            return false;
+        }
         if (entry.linkTo() instanceof EntryPath first && missing.contains(first)) {
             missing.add(entry.path());
             return false;
@@ -316,6 +320,11 @@ final class Mirror {
         missing.addAll(now);
     }
 
+    /** Returns the tree in the snapshot of its baseline, or null if it has no such snapshot. */
+    @Nullable Volume baselineTree() {
+        return Baselines.isSnapshot(baseline) ? baselines.treeIn(baseline) : null;
+    }
+
     boolean isAt(String snapshot) {
         return state().equals(DONE + snapshot);
     }
@@ -324,9 +333,10 @@ final class Mirror {
      * Begins an incremental import by moving the old entries to their new paths, through a staging
      * directory, and removing the others.
      */
-    void beginChanges(String snapshot, String since, List<OldName> oldNames) {
+    void beginChanges(String snapshot, String since, List<OldName> oldNames, PatchBases patches) {
         boolean force = options.contains(ImportOption.FORCE);
-        String step = snapshot + " " + since;
+        // A stream with patches has other moves than one without, so neither can finish the other.
+        String step = snapshot + (patches.bases().isEmpty() ? " " : " patches ") + since;
         var staging =
                 new EntryPath(
                         ".keelfs-import-"
@@ -351,6 +361,7 @@ final class Mirror {
                 requireAt(since);
             }
             leaving.forEach(old -> at(old.from(), () -> requireFits(old, force)));
+            patches.requireAll(missing);
             setState(OUT + step);
         }
         open(tree.attributes(tree.top()));
@@ -406,7 +417,7 @@ final class Mirror {
                 path ->
                         report.onLeftOut(
                                 path,
-                                "the export could not read this file, so it is missing or old here; when it is readable again, write it anew, or "
+                                "the export could not read this file, so it is missing or old here; when it is readable again, write it anew, export its next change with --whole-files, or "
                                         + RESYNC));
     }
 

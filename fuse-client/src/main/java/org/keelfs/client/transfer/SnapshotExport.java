@@ -13,6 +13,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.mount.VolumeSnapshots;
+import org.keelfs.client.pack.ChunkMapComparison;
 import org.keelfs.client.volume.EntryPath;
 import org.keelfs.client.volume.TreeWalk;
 import org.keelfs.client.volume.Volume;
@@ -82,13 +83,20 @@ public final class SnapshotExport {
 
     /** Writes the whole snapshot. */
     public void writeTo(OutputStream out) throws IOException {
-        write(out, ExportHeader.lines(idOf(name), null, List.of()), this::walk);
+        write(out, ExportHeader.lines(idOf(name), null, List.of(), List.of()), this::walk);
     }
 
-    /** Writes what has changed since an older snapshot. */
-    public void writeChangesTo(OutputStream out, String since, VolumeSnapshots snapshots)
+    /**
+     * Writes what has changed since an older snapshot.
+     *
+     * @param chunks finds the changed sectors of large files. With null, each changed file is sent
+     *     whole
+     */
+    public void writeChangesTo(OutputStream out, String since, VolumeSnapshots snapshots, @Nullable ChunkMapComparison chunks)
             throws IOException {
         String older = idOf(since);
+        String newer = idOf(name);
+        Volume olderTree = volume.below(rootOf(since).inode());
         int from = rootOf(since).snapshot();
         int to = tree.attributes(tree.top()).snapshot();
         if (from >= to) {
@@ -98,15 +106,30 @@ public final class SnapshotExport {
         }
         var changes = new ArrayList<ChangePlan.ChangedPaths>();
         snapshots.diff(
-                from, to, change -> changes.add(withFlags(ChangePlan.ChangedPaths.of(change))));
-        var plan = new ChangePlan(changes);
+                from,
+                to,
+                change -> changes.add(withFlags(ChangePlan.ChangedPaths.of(change))));
+        var patches =
+                new PatchPlanner(
+                        olderTree,
+                        tree,
+                        chunks,
+                        () ->
+                                FsException.require(
+                                        idOf(since).equals(older) && idOf(name).equals(newer),
+                                        Errno.ESTALE,
+                                        "the snapshot was deleted meanwhile"));
+        var plan = new ChangePlan(changes, patches::isWorthwhile);
+        var bases = new ArrayList<ExportHeader.PatchBase>();
+        plan.patches().forEach((path, base) -> bases.add(patches.baseOf(path, base)));
         write(
                 out,
-                ExportHeader.lines(idOf(name), older, plan.oldNames()),
+                ExportHeader.lines(newer, older, plan.oldNames(), bases),
                 writer -> {
                     for (var entry : plan.entries().entrySet()) {
                         if (findOrReport(entry.getKey()) instanceof Attributes file) {
-                            writer.add(entry.getKey(), file, entry.getValue());
+                            EntryPath base = plan.patches().get(entry.getKey());
+                            writer.add(entry.getKey(), file, entry.getValue(), () -> base == null ? null : patches.compare(base, file));
                         }
                     }
                 });
@@ -167,7 +190,7 @@ public final class SnapshotExport {
                     file,
                     file.isDirectory() || file.linkCount() < 2
                             ? null
-                            : firstPaths.putIfAbsent(file.inode(), path));
+                            : firstPaths.putIfAbsent(file.inode(), path), () -> null);
         }
     }
 }

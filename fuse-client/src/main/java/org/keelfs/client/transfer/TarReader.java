@@ -423,6 +423,15 @@ final class TarReader implements TreeSource {
         String path =
                 records.getOrDefault(
                         PaxRecords.SPARSE_NAME, records.getOrDefault("path", header.getName()));
+        String comment = records.getOrDefault(PaxRecords.COMMENT, "");
+        boolean isPatch =
+                isChecked
+                        && header.getLinkFlag() == TarWriter.PATCH_TYPE
+                        && comment.startsWith(TarWriter.PATCH_COMMENT)
+                        && path.endsWith(TarWriter.PATCH_SUFFIX);
+        if (isPatch) {
+            path = path.substring(0, path.length() - TarWriter.PATCH_SUFFIX.length());
+        }
         lastPath = path;
         long headerAt = position - BLOCK;
         nextHeader = position;
@@ -434,15 +443,19 @@ final class TarReader implements TreeSource {
                 header.isOldGNUSparse() ? readGnuMap(header) : List.of(new DataRange(0, stored));
         expect(stored);
         long end = position + stored;
-        if ("1".equals(records.get(PaxRecords.SPARSE_MAJOR))) {
+        long size =
+                isPatch
+                        ? Long.parseLong(comment.substring(TarWriter.PATCH_COMMENT.length()))
+                        : number(records, PaxRecords.SPARSE_SIZE, stored);
+        List<DataRange> holes = isPatch ? readHoles(size) : null;
+        if (isPatch || "1".equals(records.get(PaxRecords.SPARSE_MAJOR))) {
             ranges = readPaxMap();
         } else if (records.get(PaxRecords.SPARSE_MAP) instanceof String map) {
             ranges = parseMap(map);
         }
-        long size = number(records, PaxRecords.SPARSE_SIZE, stored);
         requireValid(ranges, size, end - position);
         try {
-            FileType type = typeOf(header, path);
+            FileType type = isPatch ? FileType.REGULAR : typeOf(header, path);
             String target = records.getOrDefault("linkpath", header.getLinkName());
             FsException.require(target.indexOf(0) < 0, Errno.EINVAL, "the target has a NUL");
             int rdev = TreeEntry.rdev(header.getDevMajor(), header.getDevMinor());
@@ -455,7 +468,8 @@ final class TarReader implements TreeSource {
                             size,
                             target,
                             header.isLink() ? linkTarget(target) : null,
-                            xattrsOf(records));
+                            xattrsOf(records),
+ holes);
             return new Sourced(
                     entry,
                     end - position > SMALL_BYTES
@@ -573,6 +587,13 @@ final class TarReader implements TreeSource {
         }
         var _ = read(Math.floorMod(-position, BLOCK));
         return ranges;
+    }
+
+    /** Reads the first map of a patch, which lists the ranges that become holes. */
+    private List<DataRange> readHoles(long size) throws IOException {
+        List<DataRange> holes = readPaxMap();
+        requireValid(holes, size, holes.stream().mapToLong(DataRange::length).sum());
+        return holes;
     }
 
     /** The sparse format 0.1 has offsets and lengths in one record. */

@@ -4,6 +4,7 @@ import java.io.BufferedOutputStream;
 import java.io.FilterOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.attribute.FileTime;
 import java.util.Arrays;
@@ -36,6 +37,15 @@ final class TarWriter {
      * Once the comments of a global header reach this size, further comments go into a new header.
      */
     private static final int COMMENTS_BYTES = 256 << 10;
+
+    /** The type of a patch. GNU tar lists it as a part of a file, and refuses to extract it. */
+    static final byte PATCH_TYPE = 'M';
+
+    /** Ends the name of a patch, because other tar programs extract any type as a file. */
+    static final String PATCH_SUFFIX = ".keelfs-patch";
+
+    /** Begins the comment of a patch. The size of the file follows. */
+    static final String PATCH_COMMENT = "keelfs patch ";
 
     private static final ZipEncoding RAW =
             ZipEncodingHelper.getZipEncoding(StandardCharsets.ISO_8859_1);
@@ -141,6 +151,12 @@ final class TarWriter {
             PaxRecords.append(records, PaxRecords.SPARSE_SIZE, Long.toString(entry.size()));
             map = mapOf(ranges, entry.size());
             name = cut("./GNUSparseFile.0/" + entry.path().raw());
+        } else if (entry.patchHoles() instanceof List<DataRange> holes) {
+            PaxRecords.append(records, PaxRecords.COMMENT, PATCH_COMMENT + entry.size());
+            byte[] first = mapOf(holes, entry.size());
+            byte[] second = mapOf(ranges, entry.size());
+            map = ByteBuffer.allocate(first.length + second.length).put(first).put(second).array();
+            name = fitted(records, "path", path + PATCH_SUFFIX);
         } else {
             name = fitted(records, "path", path);
         }
@@ -228,7 +244,7 @@ final class TarWriter {
             return TarConstants.LF_LINK;
         }
         return switch (entry.type()) {
-            case REGULAR -> TarConstants.LF_NORMAL;
+            case REGULAR -> entry.isPatch() ? PATCH_TYPE : TarConstants.LF_NORMAL;
             case DIRECTORY -> TarConstants.LF_DIR;
             case SYMLINK -> TarConstants.LF_SYMLINK;
             case CHARACTER_DEVICE -> TarConstants.LF_CHR;

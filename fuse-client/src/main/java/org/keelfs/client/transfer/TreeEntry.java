@@ -1,9 +1,11 @@
 package org.keelfs.client.transfer;
 
+import java.util.List;
 import java.util.SortedMap;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.client.transfer.TreeSource.DataRange;
 import org.keelfs.client.volume.EntryPath;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.FileType;
@@ -18,6 +20,8 @@ import org.keelfs.model.Name;
  * @param linkTo an earlier path of the same inode (a hard link); the entry then has no data. A link
  *     to the entry's own path changes only the attributes of an existing file
  * @param xattrs including the ACLs, in the Linux format
+ * @param patchHoles null unless the entry is a patch. Its data then replaces parts of an older
+ *     version of the file, and these ranges become holes
  */
 record TreeEntry(
         EntryPath path,
@@ -27,7 +31,25 @@ record TreeEntry(
         long size,
         String target,
         @Nullable EntryPath linkTo,
-        SortedMap<Name, byte[]> xattrs) {
+        SortedMap<Name, byte[]> xattrs,
+        @Nullable List<DataRange> patchHoles) {
+    /** An entry that is no patch. */
+    TreeEntry(
+            EntryPath path,
+            FileType type,
+            Stat stat,
+            int rdev,
+            long size,
+            String target,
+            @Nullable EntryPath linkTo,
+            SortedMap<Name, byte[]> xattrs) {
+        this(path, type, stat, rdev, size, target, linkTo, xattrs, null);
+    }
+
+    boolean isPatch() {
+        return patchHoles != null;
+    }
+
     /**
      * @param atimeNs null if the source has none
      * @param flags see {@link FileFlags}

@@ -111,23 +111,14 @@ public final class TreeImport {
             lock(tree, handle);
             if (since != null && !mirror.needsChanges(snapshot, since)) {
                 report.warn("the directory has these changes already");
-
-                // The first entry is the top directory. The previous run may have stopped before
-                // restoring its mode.
-                boolean _ =
-                        copy(
-                                first,
-                                source,
-                                tree,
-                                SourceKind.EXPORT,
-                                entry -> entry.path().isTop(),
-                                () -> {});
+                copyTop(first, source, tree);
                 return;
             }
             boolean isCopy = since != null || mirror.beginWhole(snapshot);
-            if (since != null && !mirror.isAt(snapshot)) {
-                mirror.beginChanges(snapshot, since, header.oldNames());
-            }
+            PatchBases patches =
+                    since != null && !mirror.isAt(snapshot)
+                            ? beginChanges(mirror, tree, snapshot, since, header)
+                            : PatchBases.none(client, tree);
             boolean isWhole =
                     deletes
                             ? copyAndPrune(
@@ -141,6 +132,7 @@ public final class TreeImport {
                                     source,
                                     tree,
                                     isCopy ? SourceKind.EXPORT : SourceKind.TAR,
+                                    patches,
                                     mirror::onEntry,
                                     () -> {});
             if (isCopy && isWhole && !header.isIncomplete()) {
@@ -155,6 +147,29 @@ public final class TreeImport {
         } finally {
             tree.files().release(tree.call(), tree.top(), handle, handle, true);
         }
+    }
+
+    /** Copies only the top directory. An earlier run may have stopped before restoring its mode. */
+    private void copyTop(@Nullable Sourced first, TreeSource source, Volume tree)
+            throws IOException {
+        boolean _ =
+                copy(
+                        first,
+                        source,
+                        tree,
+                        SourceKind.EXPORT,
+                        PatchBases.none(client, tree),
+                        entry -> entry.path().isTop(),
+                        () -> {});
+    }
+
+    private PatchBases beginChanges(
+            Mirror mirror, Volume tree, String snapshot, String since, ExportHeader header) {
+        var bases = header.bases();
+        var patches =
+                new PatchBases(client, tree, bases.isEmpty() ? null : mirror.baselineTree(), bases);
+        mirror.beginChanges(snapshot, since, header.oldNames(), patches);
+        return patches;
     }
 
     private void requireSuitable(Set<ImportOption> options, ExportHeader header) {
@@ -193,6 +208,7 @@ public final class TreeImport {
                 source,
                 tree,
                 SourceKind.EXPORT,
+                PatchBases.none(client, tree),
                 entry -> {
                     pruner.onEntry(entry);
                     return true;
@@ -236,7 +252,7 @@ public final class TreeImport {
 
     private void copy(@Nullable Sourced first, TreeSource source, Volume tree, SourceKind kind)
             throws IOException {
-        boolean _ = copy(first, source, tree, kind, _ -> true, () -> {});
+        boolean _ = copy(first, source, tree, kind, PatchBases.none(client, tree), _ -> true, () -> {});
     }
 
     /**
@@ -253,12 +269,13 @@ public final class TreeImport {
             TreeSource source,
             Volume tree,
             SourceKind kind,
+            PatchBases patches,
             Predicate<TreeEntry> takes,
             Runnable atEnd)
             throws IOException {
         IOException damage = null;
         boolean isWhole;
-        try (var writer = new TreeWriter(tree, report, kind, workers.get())) {
+        try (var writer = new TreeWriter(tree, report, kind, patches, workers.get())) {
             try {
                 for (Sourced next = first; next != null; next = source.next()) {
                     if (takes.test(next.entry())) {

@@ -7,6 +7,7 @@ import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.SequencedMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -71,6 +72,7 @@ final class TreeWriter implements AutoCloseable {
     private final Call call;
     private final TransferReport report;
     private final SourceKind kind;
+    private final PatchBases patches;
     private final AttributeWriter attributes;
     private final ExecutorService workers;
 
@@ -99,13 +101,14 @@ final class TreeWriter implements AutoCloseable {
         void run() throws IOException;
     }
 
-    TreeWriter(Volume tree, TransferReport report, SourceKind kind, ExecutorService workers) {
+    TreeWriter(Volume tree, TransferReport report, SourceKind kind, PatchBases patches, ExecutorService workers) {
         this.workers = workers;
         this.tree = tree;
         this.files = tree.files();
         this.call = tree.call();
         this.report = report;
         this.kind = kind;
+        this.patches = patches;
         this.attributes = new AttributeWriter(tree, report);
         this.lastDirectory = tree.top();
     }
@@ -216,7 +219,7 @@ final class TreeWriter implements AutoCloseable {
         if (old != null && linked == null && isCopied(entry, old)) {
             return () -> attributes.apply(entry, old.inode(), false);
         }
-        Spot spot = clear(parent, path.name(), old, contents.isVerifiedLast());
+        Spot spot = clear(parent, path.name(), old, contents.isVerifiedLast() || entry.isPatch());
         if (linked != null) {
             unprotect(path, linked);
             var _ = files.link(call, linked.inode(), parent, spot.madeAs());
@@ -338,17 +341,20 @@ final class TreeWriter implements AutoCloseable {
         }
     }
 
-    /** Writes a file's data and attributes, skipping blocks of zeros. */
+    /** Writes a file's data and attributes. Blocks of zeros become holes. */
     private void fill(TreeEntry entry, Contents contents, Created created) throws IOException {
         InodeId inode = created.entry().attributes().inode();
         long handle = created.opened().handle();
+        var file = new VolumeFile(files, call, inode, handle);
         try {
+            long cloned = entry.isPatch() ? beginPatch(entry, file) : 0;
             contents.copyTo(
                     (offset, bytes) -> {
                         int count = bytes.remaining();
                         if (!bytes.equals(ZEROS.slice(0, count))) {
-                            new VolumeFile(files, call, inode, handle)
-                                    .writeFully(offset, bytes.slice(bytes.position(), count));
+                            file.writeFully(offset, bytes.slice(bytes.position(), count));
+                        } else if (offset < cloned) {
+                            punch(file, offset, count);
                         }
                         report.onCopied(0, count);
                     });
@@ -358,9 +364,31 @@ final class TreeWriter implements AutoCloseable {
                                 call, inode, AttributeChange.ofSize(entry.size(), handle));
             }
             files.flush(call, inode, handle, 0);
+            if (entry.isPatch()) {
+                // The next run may need this file as its base.
+                file.fsync();
+            }
             attributes.apply(entry, inode, false);
         } finally {
             files.release(call, inode, handle, 0, false);
+        }
+    }
+
+    /** Gives a new file the part of its base that a patch keeps. Returns the file's size. */
+    private long beginPatch(TreeEntry patch, VolumeFile file) {
+        long size = patches.cloneInto(patch, file.inode());
+        if (tree.attributes(file.inode()).size() > size) {
+            file.truncate(size);
+        }
+        Objects.requireNonNull(patch.patchHoles())
+                .forEach(hole -> punch(file, hole.offset(), hole.length()));
+        return size;
+    }
+
+    private void punch(VolumeFile file, long offset, long length) {
+        if (length > 0) {
+            int mode = OpenFlags.FALLOC_PUNCH_HOLE | OpenFlags.FALLOC_KEEP_SIZE;
+            files.fallocate(call, file.inode(), file.handle(), mode, offset, length);
         }
     }
 

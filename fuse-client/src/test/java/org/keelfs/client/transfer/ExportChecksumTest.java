@@ -18,6 +18,7 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.client.transfer.ExportHeader.OldName;
+import org.keelfs.client.transfer.ExportHeader.PatchBase;
 import org.keelfs.client.transfer.TreeSource.DataRange;
 import org.keelfs.client.volume.EntryPath;
 import org.keelfs.model.FileType;
@@ -40,10 +41,12 @@ final class ExportChecksumTest {
         var tar = new TarWriter(bytes);
         var moved = new OldName(new EntryPath("old"), false, new EntryPath("new"));
         var removed = new OldName(new EntryPath("gone"), true, null);
-        tar.writeComments(ExportHeader.lines("b", "a", List.of(moved, removed)));
+        var base = new PatchBase(new EntryPath("patch"), new EntryPath("base"), 8_000, 3);
+        tar.writeComments(ExportHeader.lines("b", "a", List.of(moved, removed), List.of(base)));
         write(tar, "", FileType.DIRECTORY, 0, 0);
         write(tar, "long-name".repeat(20), FileType.REGULAR, 10, 10);
         write(tar, "sparse", FileType.REGULAR, 9_000, 10);
+        writePatch(tar);
         write(tar, "large", FileType.REGULAR, LARGE, LARGE);
         tar.finish(isComplete);
         return bytes.toByteArray();
@@ -59,6 +62,16 @@ final class ExportChecksumTest {
                 out -> out.write(EntryPath.bytes("x".repeat(stored))));
     }
 
+    private static void writePatch(TarWriter tar) throws IOException {
+        var stat = new TreeEntry.Stat(0755, 1, 2, 3, 4L, 0);
+        var holes = List.of(new DataRange(0, 4_096));
+        var path = new EntryPath("patch");
+        tar.write(
+                new TreeEntry(path, FileType.REGULAR, stat, 0, 9_000, "", null, new TreeMap<>(), holes),
+                List.of(new DataRange(8_000, 3)),
+                out -> out.write(EntryPath.bytes("new")));
+    }
+
     /** Describes all that an import would use. Returns whether the stream was accepted. */
     private static boolean read(byte[] bytes, List<String> seen) {
         var header = new ExportHeader();
@@ -69,7 +82,8 @@ final class ExportChecksumTest {
                             new TransferReport(seen::add, ProgressLine.HIDDEN),
                             header::onComment);
             while (reader.next() instanceof TreeSource.Sourced(TreeEntry entry, var contents)) {
-                seen.add(header.snapshot() + header.since() + header.oldNames());
+                seen.add(header.snapshot() + header.since() + header.oldNames() + header.bases());
+                seen.add(String.valueOf(entry.patchHoles()));
                 seen.add(
                         List.of(entry.path(), entry.type(), entry.stat(), entry.size()).toString());
                 entry.xattrs().forEach((name, value) -> seen.add(name + EntryPath.raw(value)));
@@ -142,6 +156,20 @@ final class ExportChecksumTest {
     @Test
     void checksumsCannotBeHidden() {
         assertRefused(EntryPath.bytes(EntryPath.raw(stream).replace("=crc32", "=other")), "");
+    }
+
+    @Test
+    void gnuTarExtractsNoPatch(@TempDir Path directory) throws Exception {
+        Path file = Files.write(directory.resolve("export.tar"), stream);
+        Process tar =
+                new ProcessBuilder("tar", "-C", directory.toString(), "-xf", file.toString())
+                        .redirectErrorStream(true)
+                        .start();
+        String output = EntryPath.raw(tar.getInputStream().readAllBytes());
+        assertEquals(2, tar.waitFor(), output);
+        assertFalse(Files.exists(directory.resolve("patch")));
+        assertFalse(Files.exists(directory.resolve("patch.keelfs-patch")));
+        assertEquals(LARGE, Files.size(directory.resolve("large")));
     }
 
     @Test

@@ -48,7 +48,6 @@ import org.keelfs.model.Caller;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.namespace.InodeEdit;
-import org.keelfs.namespace.Xattrs;
 
 /** An import or a restore gives an equal tree, or says that it does not. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
@@ -90,31 +89,8 @@ final class FaithfulCopyTest {
 
     @BeforeEach
     void empty() {
-        for (TransferHost host : List.of(source, target)) {
-            clearFlags(host);
-            var volume = new Volume(host.files, ROOT);
-            for (var entry : host.walk("").tailMap("/").reversed().entrySet()) {
-                var path = EntryPath.parse("." + entry.getKey());
-                volume.remove(
-                        volume.directory(path.parent()),
-                        path.name(),
-                        entry.getValue().isDirectory());
-            }
-            volume.xattrs(InodeId.ROOT)
-                    .keySet()
-                    .forEach(name -> host.files.removeXattr(ROOT, InodeId.ROOT, name));
-            volume.chmod(InodeId.ROOT, 0777);
-            host.files.setXattr(ROOT, InodeId.ROOT, Xattrs.IMPORT_STATE, new byte[0], 0, false);
-            host.stack.snapshots().list(false).getSnapshotsList().stream()
-                    .filter(each -> !each.getDeleting())
-                    .forEach(host.stack.snapshots()::delete);
-        }
-    }
-
-    private static void clearFlags(TransferHost host) {
-        host.walk("").values().stream()
-                .filter(file -> file.flags() != 0)
-                .forEach(file -> host.files.setInodeFlags(ROOT, file.inode(), 0));
+        source.empty();
+        target.empty();
     }
 
     private static void chattr(TransferHost host, String path, int flags) {
@@ -296,7 +272,7 @@ final class FaithfulCopyTest {
         var tree = new RandomTree(source, random);
         int[] flags = {0, 0, InodeEdit.IMMUTABLE, InodeEdit.APPEND_ONLY | 0x40};
         for (int round = 0; round < Integer.getInteger("keelfs.transfer.rounds", 8); round++) {
-            clearFlags(source);
+            source.clearFlags();
             tree.change(round == 0 ? 60 : 1 + random.nextInt(25));
             for (var file : source.walk("").values()) {
                 if (file.isRegular() || file.isDirectory()) {

@@ -31,6 +31,9 @@ import org.keelfs.client.api.OpenFlags;
 import org.keelfs.client.mount.ClientStack;
 import org.keelfs.client.mount.MountConfig;
 import org.keelfs.client.mount.VolumeSnapshots;
+import org.keelfs.client.pack.PackImage;
+import org.keelfs.client.pack.PackOptions;
+import org.keelfs.client.pack.Packer;
 import org.keelfs.client.transfer.ImportOption;
 import org.keelfs.client.transfer.RestoreOptions;
 import org.keelfs.client.transfer.SnapshotExport;
@@ -46,9 +49,11 @@ import org.keelfs.config.ConfigFile;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.Caller;
+import org.keelfs.model.ErasureCode;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
+import org.keelfs.namespace.Xattrs;
 import org.keelfs.wire.proto.SnapshotProto.SnapshotValue;
 
 /** A client of one volume in the test's JVM. */
@@ -133,23 +138,70 @@ final class TransferHost implements AutoCloseable {
     byte[] export(String snapshot, String since) throws IOException {
         var _ = stack.snapshots().create(snapshot);
         var out = new ByteArrayOutputStream();
-        var export =
-                new SnapshotExport(
-                        files,
-                        ROOT,
-                        snapshot,
-                        new TransferReport(messages::add, new TerminalLine()),
-                        () -> Executors.newFixedThreadPool(16));
+        SnapshotExport export = exporter(files, snapshot);
         if (since.isEmpty()) {
             export.writeTo(out);
         } else {
-            export.writeChangesTo(out, since, stack.snapshots());
+            export.writeChangesTo(out, since, stack.snapshots(), stack.chunkMaps());
         }
         return out.toByteArray();
     }
 
-    /** Writes text into a file, which is created if necessary. Does not sync it. */
+    SnapshotExport exporter(FileSystem through, String snapshot) {
+        return new SnapshotExport(
+                through,
+                ROOT,
+                snapshot,
+                new TransferReport(messages::add, new TerminalLine()),
+                () -> Executors.newFixedThreadPool(16));
+    }
+
+    /** Removes all files and snapshots of the volume. */
+    void empty() {
+        clearFlags();
+        var volume = new Volume(files, ROOT);
+        for (var entry : walk("").tailMap("/").reversed().entrySet()) {
+            var path = EntryPath.parse("." + entry.getKey());
+            volume.remove(
+                    volume.directory(path.parent()), path.name(), entry.getValue().isDirectory());
+        }
+        volume.xattrs(InodeId.ROOT)
+                .keySet()
+                .forEach(name -> files.removeXattr(ROOT, InodeId.ROOT, name));
+        volume.chmod(InodeId.ROOT, 0777);
+        files.setXattr(ROOT, InodeId.ROOT, Xattrs.IMPORT_STATE, new byte[0], 0, false);
+        stack.snapshots().list(false).getSnapshotsList().stream()
+                .filter(each -> !each.getDeleting())
+                .forEach(stack.snapshots()::delete);
+    }
+
+    void clearFlags() {
+        walk("").values().stream()
+                .filter(file -> file.flags() != 0)
+                .forEach(file -> files.setInodeFlags(ROOT, file.inode(), 0));
+    }
+
+    VolumeFile open(InodeId inode) {
+        return new VolumeFile(
+                files, ROOT, inode, files.open(ROOT, inode, OpenFlags.READ_WRITE).handle());
+    }
+
+    /** Packs a chunk, if the file has it. */
+    void pack(InodeId inode, long index) {
+        assertEquals(List.of(), stack.flush());
+        try (Packer packer = stack.packer();
+                PackImage image = packer.newImage()) {
+            var options = new PackOptions(ErasureCode.XOR, false, false, 0);
+            var _ = packer.pack(ROOT, inode, index, options, image);
+        }
+    }
+
     void write(String path, String text) {
+        write(path, 0, EntryPath.bytes(text));
+    }
+
+    /** Writes into a file, which is created if necessary. Does not sync it. */
+    void write(String path, long offset, byte[] bytes) {
         var at = EntryPath.parse(path);
         var volume = new Volume(files, ROOT);
         InodeId parent = volume.makeDirectories(at.parent());
@@ -161,7 +213,7 @@ final class TransferHost implements AutoCloseable {
                         .inode();
         long handle = files.open(ROOT, inode, OpenFlags.WRITE_ONLY).handle();
         new VolumeFile(files, ROOT, inode, handle)
-                .writeFully(0, ByteBuffer.wrap(EntryPath.bytes(text)));
+                .writeFully(offset, ByteBuffer.wrap(bytes));
         files.release(ROOT, inode, handle, 0, false);
     }
 
