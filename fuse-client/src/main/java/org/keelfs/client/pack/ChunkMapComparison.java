@@ -2,7 +2,6 @@ package org.keelfs.client.pack;
 
 import java.util.List;
 import java.util.Optional;
-import java.util.function.Function;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.pack.SectorComparison.ChangedRange;
 import org.keelfs.client.quorum.ChunkIo;
@@ -36,13 +35,8 @@ public record ChunkMapComparison(ChunkIo io, PackedFiles files) {
      */
     public Optional<List<ChangedRange>> changedRanges(
             Call call, InodeId older, InodeId newer, long bytes, int rangesMax) {
-        Function<InodeId, Optional<List<ChangedRange>>> withOlder =
-                then ->
-                        files.underLease(
-                                call,
-                                newer,
-                                now -> new SectorComparison(io, then, now, bytes).run(rangesMax));
-        return RepackedException.retrying(() -> files.underLease(call, older, withOlder));
+        return RepackedException.retrying(
+                () -> new SectorComparison(this, call, older, newer, bytes).run(rangesMax));
     }
 
     private ChunkMapPage page(Call call, InodeId inode, long first) {

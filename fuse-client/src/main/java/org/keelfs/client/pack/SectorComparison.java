@@ -5,7 +5,8 @@ import java.util.List;
 import java.util.Optional;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
-import java.util.stream.Stream;
+import java.util.function.Function;
+import org.keelfs.client.api.Call;
 import org.keelfs.client.quorum.ChunkIo;
 import org.keelfs.client.quorum.ChunkIo.ChunkLookup;
 import org.keelfs.client.quorum.ChunkIo.LookupResult;
@@ -19,7 +20,7 @@ import org.keelfs.register.StampRun;
 
 /**
  * Finds the sectors that may differ between two files in snapshots, without reading their data
- * (DESIGN, "Export and import"). An instance serves one comparison, under the leases of both files.
+ * (DESIGN, "Export and import"). An instance serves one comparison.
  */
 public final class SectorComparison {
     /**
@@ -31,6 +32,8 @@ public final class SectorComparison {
     private static final int SECTOR = SectorRun.SECTOR_BYTES;
 
     private final ChunkIo io;
+    private final PackedFiles files;
+    private final Call call;
     private final InodeId older;
     private final InodeId newer;
     private final long bytes;
@@ -58,8 +61,10 @@ public final class SectorComparison {
         }
     }
 
-    SectorComparison(ChunkIo io, InodeId older, InodeId newer, long bytes) {
-        this.io = io;
+    SectorComparison(ChunkMapComparison maps, Call call, InodeId older, InodeId newer, long bytes) {
+        this.io = maps.io();
+        this.files = maps.files();
+        this.call = call;
         this.older = older;
         this.newer = newer;
         this.bytes = bytes;
@@ -70,8 +75,8 @@ public final class SectorComparison {
     Optional<List<ChangedRange>> run(int rangesMax) {
         long chunks = Math.ceilDiv(bytes, (long) wholeChunk.count() * SECTOR);
         for (long first = 0; first < chunks; ) {
-            ChunkMapPage then = PackParts.await(io.find(older, first, PAGE_CHUNKS));
-            ChunkMapPage now = PackParts.await(io.find(newer, first, PAGE_CHUNKS));
+            ChunkMapPage then = page(older, first);
+            ChunkMapPage now = page(newer, first);
             long end = Math.min(chunks, Math.min(endOf(then), endOf(now)));
             var indexes = new TreeSet<>(then.indexes());
             indexes.addAll(now.indexes());
@@ -95,17 +100,10 @@ public final class SectorComparison {
     }
 
     private void compareChunks(List<Long> indexes) {
-        List<ChunkLookup> wants =
-                indexes.stream()
-                        .flatMap(
-                                index ->
-                                        Stream.of(
-                                                ChunkLookup.of(older, index, ChunkIo.Use.READ),
-                                                ChunkLookup.of(newer, index, ChunkIo.Use.READ)))
-                        .toList();
-        List<LookupResult> opened = PackParts.await(io.open(wants));
+        List<LookupResult> then = open(older, indexes);
+        List<LookupResult> now = open(newer, indexes);
         for (int i = 0; i < indexes.size(); i++) {
-            compareChunk(indexes.get(i), opened.get(2 * i), opened.get(2 * i + 1));
+            compareChunk(indexes.get(i), then.get(i), now.get(i));
         }
     }
 
@@ -116,10 +114,9 @@ public final class SectorComparison {
             sharesData = true;
             return;
         }
-        CompletableFuture<List<StampRun>> asked = stamps(now);
-        StampMap olderStamps = StampMap.of(PackParts.await(stamps(then)));
+        StampMap olderStamps = stamps(older, then);
         long firstSector = index * wholeChunk.count();
-        for (StampRun newStamp : StampMap.of(PackParts.await(asked)).cover(wholeChunk)) {
+        for (StampRun newStamp : stamps(newer, now).cover(wholeChunk)) {
             SectorOrigin origin = SectorOrigin.of(now, newStamp);
             boolean isHole = origin.equals(SectorOrigin.HOLE);
             for (StampRun oldStamp : olderStamps.cover(newStamp.run())) {
@@ -137,10 +134,29 @@ public final class SectorComparison {
         }
     }
 
-    private CompletableFuture<List<StampRun>> stamps(LookupResult position) {
+    private ChunkMapPage page(InodeId file, long first) {
+        return ask(file, id -> io.find(id, first, PAGE_CHUNKS));
+    }
+
+    private List<LookupResult> open(InodeId file, List<Long> indexes) {
+        return ask(
+                file,
+                id ->
+                        io.open(
+                                indexes.stream()
+                                        .map(at -> ChunkLookup.of(id, at, ChunkIo.Use.READ))
+                                        .toList()));
+    }
+
+    private StampMap stamps(InodeId file, LookupResult position) {
         return position.chunk() instanceof OpenChunk chunk
-                ? io.stamps(chunk, wholeChunk)
-                : CompletableFuture.completedFuture(List.of());
+                ? StampMap.of(ask(file, _ -> io.stamps(chunk, wholeChunk)))
+                : new StampMap();
+    }
+
+    /** Holds the lease only for one query, because a thread may not wait for a second lease. */
+    private <T> T ask(InodeId file, Function<InodeId, CompletableFuture<T>> query) {
+        return files.underLease(call, file, id -> PackParts.await(query.apply(id)));
     }
 
     private void add(long offset, long length, boolean isHole) {

@@ -1,10 +1,8 @@
 package org.keelfs.client.transfer;
 
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.SortedMap;
@@ -62,11 +60,7 @@ final class ChangePlan {
         }
     }
 
-    /**
-     * Maps the old path of each changed directory to its new path, or to null if it was removed.
-     */
-    private final Map<EntryPath, @Nullable EntryPath> directories = new HashMap<>();
-
+    private final DirectoryMoves moves;
     private final SortedMap<EntryPath, @Nullable EntryPath> entries = new TreeMap<>();
     private final List<OldName> oldNames = new ArrayList<>();
     private final SortedMap<EntryPath, EntryPath> patches = new TreeMap<>();
@@ -76,13 +70,7 @@ final class ChangePlan {
      *     contents
      */
     ChangePlan(List<ChangedPaths> changes, Predicate<ChangedPaths> isPatched) {
-        for (ChangedPaths change : changes) {
-            if (change.type() == FileType.DIRECTORY && !change.before().isEmpty()) {
-                directories.put(
-                        change.before().getFirst(),
-                        change.after().isEmpty() ? null : change.after().getFirst());
-            }
-        }
+        moves = DirectoryMoves.forward(changes);
         var filesThatGo = new ArrayList<EntryPath>();
         var sockets = new ArrayList<EntryPath>();
         for (ChangedPaths change : changes) {
@@ -100,7 +88,7 @@ final class ChangePlan {
                         .flatMap(change -> change.after().stream())
                         .collect(Collectors.toSet());
         for (EntryPath old : filesThatGo) {
-            EntryPath place = placeOf(old);
+            EntryPath place = moves.placeOf(old);
             if (place == null || !entries.containsKey(place) || newDirectories.contains(place)) {
                 oldNames.add(new OldName(old, false, null));
             }
@@ -110,7 +98,7 @@ final class ChangePlan {
         // directories as entries restores their mtimes.
         addDirectory(EntryPath.TOP);
         changes.forEach(change -> change.after().forEach(path -> addDirectory(path.parent())));
-        oldNames.forEach(old -> addDirectory(newPathOf(old.from().parent())));
+        oldNames.forEach(old -> addDirectory(moves.pathOf(old.from().parent())));
     }
 
     List<OldName> oldNames() {
@@ -137,7 +125,7 @@ final class ChangePlan {
     private void planDirectory(ChangedPaths change) {
         EntryPath after = change.after().isEmpty() ? null : change.after().getFirst();
         for (EntryPath before : change.before()) {
-            if (!before.isTop() && (after == null || !after.equals(placeOf(before)))) {
+            if (!before.isTop() && (after == null || !after.equals(moves.placeOf(before)))) {
                 oldNames.add(new OldName(before, true, after));
             }
         }
@@ -168,14 +156,14 @@ final class ChangePlan {
         Set<EntryPath> wanted = new HashSet<>(after);
         EntryPath old =
                 change.before().stream()
-                        .filter(path -> wanted.contains(placeOf(path)))
+                        .filter(path -> wanted.contains(moves.placeOf(path)))
                         .findFirst()
                         .orElse(change.before().getFirst());
         EntryPath first =
-                wanted.contains(placeOf(old))
-                        ? Objects.requireNonNull(placeOf(old))
+                wanted.contains(moves.placeOf(old))
+                        ? Objects.requireNonNull(moves.placeOf(old))
                         : after.getFirst();
-        if (!first.equals(placeOf(old))) {
+        if (!first.equals(moves.placeOf(old))) {
             oldNames.add(new OldName(old, false, first));
         }
         after.stream()
@@ -185,40 +173,19 @@ final class ChangePlan {
     }
 
     /**
-     * Brings one link of the base to the path of its patch, where an import without a snapshot finds
-     * it. Returns the other old paths.
+     * Brings one link of the base to the path of its patch, where an import without a snapshot
+     * finds it. Returns the other old paths.
      */
     private List<EntryPath> planPatch(List<EntryPath> before, EntryPath path) {
         EntryPath base =
                 before.stream()
-                        .filter(old -> path.equals(placeOf(old)))
+                        .filter(old -> path.equals(moves.placeOf(old)))
                         .findFirst()
                         .orElse(before.getFirst());
-        if (!path.equals(placeOf(base))) {
+        if (!path.equals(moves.placeOf(base))) {
             oldNames.add(new OldName(base, false, path));
         }
         patches.put(path, base);
         return before.stream().filter(old -> !old.equals(base)).toList();
-    }
-
-    /**
-     * Returns the new path of an old entry that stays in its directory, or null if that directory
-     * is removed.
-     */
-    private @Nullable EntryPath placeOf(EntryPath old) {
-        EntryPath parent = newPathOf(old.parent());
-        return parent == null ? null : parent.child(old.name());
-    }
-
-    /** Returns the new path of an old directory, or null if it is removed. */
-    private @Nullable EntryPath newPathOf(EntryPath directory) {
-        EntryPath path = EntryPath.TOP;
-        for (EntryPath step : directory.steps()) {
-            path =
-                    directories.containsKey(step)
-                            ? directories.get(step)
-                            : path == null ? null : path.child(step.name());
-        }
-        return path;
     }
 }

@@ -15,8 +15,9 @@ import org.keelfs.client.volume.EntryPath;
 
 /**
  * Writes and parses the information that an export adds to its tar stream: the exported snapshot
- * and, with {@code --since}, the older snapshot, the paths that were moved or removed, and the bases
- * of the patches. The lines are stored as comments in global headers before the first entry. Used by one thread.
+ * and, with {@code --since}, the older snapshot, the paths that were moved or removed, and the
+ * bases of the patches. The lines are stored as comments in global headers before the first entry.
+ * Used by one thread.
  */
 final class ExportHeader {
     /** The final comment of an export that omitted some entries. */
@@ -75,7 +76,11 @@ final class ExportHeader {
     /**
      * @param snapshot must be a single word, as must {@code since}
      */
-    static List<String> lines(String snapshot, @Nullable String since, List<OldName> oldNames, List<PatchBase> bases) {
+    static List<String> lines(
+            String snapshot,
+            @Nullable String since,
+            List<OldName> oldNames,
+            List<PatchBase> bases) {
         var lines = new ArrayList<>(List.of(PREFIX + "snapshot " + snapshot));
         if (since != null) {
             lines.add(PREFIX + "since " + since);

@@ -73,7 +73,12 @@ final class ExportWriter implements AutoCloseable {
      * @param linkTo see {@link TreeEntry}
      * @param changes runs on a worker thread, and returns null unless the file is sent as a patch
      */
-    void add(EntryPath path, Attributes file, @Nullable EntryPath linkTo, Supplier<@Nullable ChangedPart> changes) throws IOException {
+    void add(
+            EntryPath path,
+            Attributes file,
+            @Nullable EntryPath linkTo,
+            Supplier<@Nullable ChangedPart> changes)
+            throws IOException {
         if (file.type() == FileType.SOCKET) {
             report.onSocket(path);
             return;
@@ -81,7 +86,9 @@ final class ExportWriter implements AutoCloseable {
         if (ahead.size() == AHEAD_MAX) {
             writeNext();
         }
-        ahead.add(CompletableFuture.supplyAsync(() -> prepareOrNull(path, file, linkTo, changes), workers));
+        ahead.add(
+                CompletableFuture.supplyAsync(
+                        () -> prepareOrNull(path, file, linkTo, changes), workers));
     }
 
     /** Writes all files that were added. */
@@ -134,7 +141,10 @@ final class ExportWriter implements AutoCloseable {
     }
 
     private @Nullable Prepared prepareOrNull(
-            EntryPath path, Attributes file, @Nullable EntryPath linkTo, Supplier<@Nullable ChangedPart> changes) {
+            EntryPath path,
+            Attributes file,
+            @Nullable EntryPath linkTo,
+            Supplier<@Nullable ChangedPart> changes) {
         try {
             return prepare(path, file, linkTo, changes.get());
         } catch (FsException e) {
@@ -149,7 +159,11 @@ final class ExportWriter implements AutoCloseable {
         }
     }
 
-    private Prepared prepare(EntryPath path, Attributes file, @Nullable EntryPath linkTo, @Nullable ChangedPart patch)
+    private Prepared prepare(
+            EntryPath path,
+            Attributes file,
+            @Nullable EntryPath linkTo,
+            @Nullable ChangedPart patch)
             throws IOException {
         InodeId inode = file.inode();
         String target =
@@ -167,13 +181,15 @@ final class ExportWriter implements AutoCloseable {
                         target,
                         linkTo,
                         tree.xattrs(inode),
- patch == null ? null : patch.holes());
+                        patch == null ? null : patch.holes());
         if (!file.isRegular() || linkTo != null || file.size() == 0) {
             return new Prepared(entry, List.of(), _ -> {});
         }
         // Beyond the old size, timestamps prove nothing: data is stored before the size grows.
         List<DataRange> ranges =
-                patch == null ? rangesOf(file, 0, List.of()) : rangesOf(file, patch.end(), patch.data());
+                patch == null
+                        ? rangesOf(file, 0, List.of())
+                        : rangesOf(file, patch.end(), patch.data());
         long stored = ranges.stream().mapToLong(DataRange::length).sum();
         if (stored > TarReader.SMALL_BYTES) {
             return new Prepared(entry, ranges, out -> copyOrPad(path, file, ranges, out));

@@ -62,8 +62,8 @@ record PatchBases(
     }
 
     /**
-     * Makes an empty file a clone of the base of a patch. Returns the number of bytes that the patch
-     * takes from the base.
+     * Makes an empty file a clone of the base of a patch. Returns the number of bytes that the
+     * patch takes from the base.
      */
     long cloneInto(TreeEntry patch, InodeId target) {
         PatchBase base = bases.get(patch.path());

@@ -23,7 +23,10 @@ import org.keelfs.model.Attributes;
  * @param requireSnapshots throws if either snapshot has been deleted
  */
 record PatchPlanner(
-        Volume older, Volume newer, @Nullable ChunkMapComparison chunks, Runnable requireSnapshots) {
+        Volume older,
+        Volume newer,
+        @Nullable ChunkMapComparison chunks,
+        Runnable requireSnapshots) {
     /** Up to this size, sending a file costs less than comparing and cloning it. */
     private static final int WHOLE_BYTES_MAX = 256 << 10;
 
@@ -61,12 +64,14 @@ record PatchPlanner(
             Attributes base = older.get(from);
             end = Math.min(base.size(), file.size());
             ranges =
-                    Objects.requireNonNull(chunks).changedRanges(
+                    Objects.requireNonNull(chunks)
+                            .changedRanges(
                                     older.call(),
                                     base.inode(),
                                     file.inode(),
                                     end,
-                                    PaxRecords.RANGES_MAX / 2).orElse(null);
+                                    PaxRecords.RANGES_MAX / 2)
+                            .orElse(null);
         } catch (FsException _) {
             // The file may be readable although its base is not.
             return null;

@@ -34,6 +34,7 @@ public final class SnapshotExport {
     private final Volume tree;
     private final TransferReport report;
     private final Supplier<ExecutorService> workers;
+    private ExcludedPaths excluded = new ExcludedPaths(List.of());
 
     private interface Entries {
         void addTo(ExportWriter writer) throws IOException;
@@ -81,6 +82,20 @@ public final class SnapshotExport {
                         root.generation() == 0 ? "" : "-" + root.generation());
     }
 
+    /**
+     * Leaves out these paths, and everything below them. Call it before writing. An incremental
+     * stream needs the same paths as the stream of its older snapshot.
+     *
+     * @return this export
+     */
+    public SnapshotExport excluding(List<EntryPath> paths) {
+        if (paths.contains(EntryPath.TOP)) {
+            throw new TransferException(Errno.EINVAL, "the root of the volume cannot be excluded");
+        }
+        excluded = new ExcludedPaths(List.copyOf(paths));
+        return this;
+    }
+
     /** Writes the whole snapshot. */
     public void writeTo(OutputStream out) throws IOException {
         write(out, ExportHeader.lines(idOf(name), null, List.of(), List.of()), this::walk);
@@ -92,7 +107,11 @@ public final class SnapshotExport {
      * @param chunks finds the changed sectors of large files. With null, each changed file is sent
      *     whole
      */
-    public void writeChangesTo(OutputStream out, String since, VolumeSnapshots snapshots, @Nullable ChunkMapComparison chunks)
+    public void writeChangesTo(
+            OutputStream out,
+            String since,
+            VolumeSnapshots snapshots,
+            @Nullable ChunkMapComparison chunks)
             throws IOException {
         String older = idOf(since);
         String newer = idOf(name);
@@ -104,11 +123,9 @@ public final class SnapshotExport {
                     Errno.EINVAL,
                     "the snapshot '%s' is not older than '%s'".formatted(since, name));
         }
-        var changes = new ArrayList<ChangePlan.ChangedPaths>();
-        snapshots.diff(
-                from,
-                to,
-                change -> changes.add(withFlags(ChangePlan.ChangedPaths.of(change))));
+        var included = new IncludedChanges(olderTree, tree, excluded);
+        snapshots.diff(from, to, included::add);
+        var changes = included.finish().stream().map(this::withFlags).toList();
         var patches =
                 new PatchPlanner(
                         olderTree,
@@ -129,7 +146,11 @@ public final class SnapshotExport {
                     for (var entry : plan.entries().entrySet()) {
                         if (findOrReport(entry.getKey()) instanceof Attributes file) {
                             EntryPath base = plan.patches().get(entry.getKey());
-                            writer.add(entry.getKey(), file, entry.getValue(), () -> base == null ? null : patches.compare(base, file));
+                            writer.add(
+                                    entry.getKey(),
+                                    file,
+                                    entry.getValue(),
+                                    () -> base == null ? null : patches.compare(base, file));
                         }
                     }
                 });
@@ -185,12 +206,19 @@ public final class SnapshotExport {
         var firstPaths = new HashMap<InodeId, EntryPath>();
         TreeWalk walk = tree.walk(tree.attributes(tree.top()), report::onFailure);
         while (walk.next() instanceof TreeWalk.Visit(EntryPath path, Attributes file)) {
+            if (excluded.contains(path)) {
+                if (file.isDirectory()) {
+                    walk.skipDirectory();
+                }
+                continue;
+            }
             writer.add(
                     path,
                     file,
                     file.isDirectory() || file.linkCount() < 2
                             ? null
-                            : firstPaths.putIfAbsent(file.inode(), path), () -> null);
+                            : firstPaths.putIfAbsent(file.inode(), path),
+                    () -> null);
         }
     }
 }

@@ -469,7 +469,7 @@ final class TarReader implements TreeSource {
                             target,
                             header.isLink() ? linkTarget(target) : null,
                             xattrsOf(records),
- holes);
+                            holes);
             return new Sourced(
                     entry,
                     end - position > SMALL_BYTES

@@ -252,7 +252,8 @@ public final class TreeImport {
 
     private void copy(@Nullable Sourced first, TreeSource source, Volume tree, SourceKind kind)
             throws IOException {
-        boolean _ = copy(first, source, tree, kind, PatchBases.none(client, tree), _ -> true, () -> {});
+        boolean _ =
+                copy(first, source, tree, kind, PatchBases.none(client, tree), _ -> true, () -> {});
     }
 
     /**

@@ -101,7 +101,12 @@ final class TreeWriter implements AutoCloseable {
         void run() throws IOException;
     }
 
-    TreeWriter(Volume tree, TransferReport report, SourceKind kind, PatchBases patches, ExecutorService workers) {
+    TreeWriter(
+            Volume tree,
+            TransferReport report,
+            SourceKind kind,
+            PatchBases patches,
+            ExecutorService workers) {
         this.workers = workers;
         this.tree = tree;
         this.files = tree.files();

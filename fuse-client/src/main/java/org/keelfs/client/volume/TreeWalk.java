@@ -61,6 +61,11 @@ public final class TreeWalk {
         return null;
     }
 
+    /** Leaves out the contents of the last visited entry, which must be a directory. */
+    public void skipDirectory() {
+        levels.pop();
+    }
+
     private Visit enter(EntryPath path, Attributes entry) {
         var visit = new Visit(path, entry);
         if (entry.isDirectory()) {

@@ -67,7 +67,8 @@ final class ExportChecksumTest {
         var holes = List.of(new DataRange(0, 4_096));
         var path = new EntryPath("patch");
         tar.write(
-                new TreeEntry(path, FileType.REGULAR, stat, 0, 9_000, "", null, new TreeMap<>(), holes),
+                new TreeEntry(
+                        path, FileType.REGULAR, stat, 0, 9_000, "", null, new TreeMap<>(), holes),
                 List.of(new DataRange(8_000, 3)),
                 out -> out.write(EntryPath.bytes("new")));
     }

@@ -13,7 +13,8 @@ final class ExportHeaderTest {
     @Test
     void theSnapshotFollowsTheFormat() {
         header.onComment(ExportHeader.format());
-        header.onComment(String.join("\n", ExportHeader.lines("monday", null, List.of(), List.of())));
+        header.onComment(
+                String.join("\n", ExportHeader.lines("monday", null, List.of(), List.of())));
 
         assertEquals("monday", header.snapshot());
     }

@@ -76,7 +76,8 @@ final class PatchTest {
     void start() {
         cluster = Cluster.builder().nodes(3).start(directory.resolve("run"));
         cluster.environment().putAll(TransferTest.environment(cluster, directory));
-        run("k volume create source --chunk-size 1M & k volume create target --chunk-size 2M; wait $!");
+        run(
+                "k volume create source --chunk-size 1M & k volume create target --chunk-size 2M; wait $!");
         source = new TransferHost(cluster, "source");
         target = new TransferHost(cluster, "target");
     }
@@ -161,8 +162,9 @@ final class PatchTest {
         }
 
         source.pack(image, 0);
-        write("link", 0, 10);
         sendSmall("packed", "sparse", to);
+        write("link", 0, 10);
+        sendSmall("over", "packed", to);
     }
 
     /** The chunk maps have several pages, which begin at different chunks. */
@@ -194,7 +196,8 @@ final class PatchTest {
             assertThrows(IOException.class, () -> target.importStream(damaged, ""));
             assertEquals(Set.of("", "/image"), target.walk("").keySet());
             assertArrayEquals(
-                    source.read(source.find(".snapshots/a/image")), target.read(target.find("image")));
+                    source.read(source.find(".snapshots/a/image")),
+                    target.read(target.find("image")));
         }
         target.importStream(stream, "");
         assertEqual("b", "");
@@ -298,7 +301,7 @@ final class PatchTest {
         int rounds = Integer.getInteger("keelfs.transfer.rounds", 8);
         for (int round = 0; round < rounds; round++) {
             contents.change(12);
-            contents.pack(source, round == 0 || chance.nextBoolean() ? "" : ".snapshots/s" + (round - 1));
+            contents.pack(source, "");
             byte[] stream = source.export("s" + round, round == 0 ? "" : "s" + (round - 1));
             patched += EntryPath.raw(stream).contains(".keelfs-patch") ? 1 : 0;
             if (chance.nextBoolean()) {

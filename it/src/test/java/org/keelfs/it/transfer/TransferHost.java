@@ -21,6 +21,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.cli.output.TerminalLine;
@@ -135,10 +136,12 @@ final class TransferHost implements AutoCloseable {
      * Takes a snapshot, and exports it. With an empty {@code since} the stream has the whole
      * snapshot.
      */
-    byte[] export(String snapshot, String since) throws IOException {
+    byte[] export(String snapshot, String since, String... excluded) throws IOException {
         var _ = stack.snapshots().create(snapshot);
         var out = new ByteArrayOutputStream();
-        SnapshotExport export = exporter(files, snapshot);
+        SnapshotExport export =
+                exporter(files, snapshot)
+                        .excluding(Stream.of(excluded).map(EntryPath::parse).toList());
         if (since.isEmpty()) {
             export.writeTo(out);
         } else {
@@ -212,8 +215,7 @@ final class TransferHost implements AutoCloseable {
                                 : files.makeNode(ROOT, parent, at.name(), 0100644, 0).attributes())
                         .inode();
         long handle = files.open(ROOT, inode, OpenFlags.WRITE_ONLY).handle();
-        new VolumeFile(files, ROOT, inode, handle)
-                .writeFully(offset, ByteBuffer.wrap(bytes));
+        new VolumeFile(files, ROOT, inode, handle).writeFully(offset, ByteBuffer.wrap(bytes));
         files.release(ROOT, inode, handle, 0, false);
     }
 
@@ -276,43 +278,46 @@ final class TransferHost implements AutoCloseable {
 
     /** One line for each path, with all that an export carries but the access time. */
     String describe(String top, boolean withOwners) {
+        return describe(walk(top), withOwners, true);
+    }
+
+    /** Without link counts, the lines still show which of these paths are the same inode. */
+    String describe(
+            SortedMap<String, Attributes> tree, boolean withOwners, boolean withLinkCounts) {
         var firstPaths = new HashMap<InodeId, String>();
         var lines = new StringJoiner("\n");
-        walk(top)
-                .forEach(
-                        (path, file) -> {
-                            var line =
-                                    new StringJoiner(" ")
-                                            .add(path)
-                                            .add(Integer.toOctalString(file.stMode()))
-                                            .add(Long.toString(file.mtimeNs()))
-                                            .add("flags=" + file.flags());
-                            line.add("links=" + file.linkCount())
-                                    .add(firstPaths.computeIfAbsent(file.inode(), _ -> path));
-                            line.add(withOwners ? file.uid() + ":" + file.gid() : "");
-                            files.listXattrs(ROOT, file.inode())
-                                    .forEach(
-                                            name ->
-                                                    line.add(
-                                                            name
-                                                                    + "="
-                                                                    + HexFormat.of()
-                                                                            .formatHex(
-                                                                                    files.getXattr(
-                                                                                            ROOT,
-                                                                                            file
-                                                                                                    .inode(),
-                                                                                            name))));
-                            byte[] bytes =
-                                    file.isRegular()
-                                            ? read(file)
-                                            : file.type() == FileType.SYMLINK
-                                                    ? files.readLink(ROOT, file.inode())
-                                                    : new byte[0];
-                            lines.add(
-                                    line.add(bytes.length + " bytes " + Arrays.hashCode(bytes))
-                                            .toString());
-                        });
+        tree.forEach(
+                (path, file) -> {
+                    var line =
+                            new StringJoiner(" ")
+                                    .add(path)
+                                    .add(Integer.toOctalString(file.stMode()))
+                                    .add(Long.toString(file.mtimeNs()))
+                                    .add("flags=" + file.flags());
+                    line.add(withLinkCounts ? "links=" + file.linkCount() : "")
+                            .add(firstPaths.computeIfAbsent(file.inode(), _ -> path));
+                    line.add(withOwners ? file.uid() + ":" + file.gid() : "");
+                    files.listXattrs(ROOT, file.inode())
+                            .forEach(
+                                    name ->
+                                            line.add(
+                                                    name
+                                                            + "="
+                                                            + HexFormat.of()
+                                                                    .formatHex(
+                                                                            files.getXattr(
+                                                                                    ROOT,
+                                                                                    file.inode(),
+                                                                                    name))));
+                    byte[] bytes =
+                            file.isRegular()
+                                    ? read(file)
+                                    : file.type() == FileType.SYMLINK
+                                            ? files.readLink(ROOT, file.inode())
+                                            : new byte[0];
+                    lines.add(
+                            line.add(bytes.length + " bytes " + Arrays.hashCode(bytes)).toString());
+                });
         return lines.toString();
     }
 
