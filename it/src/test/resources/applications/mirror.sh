@@ -32,7 +32,7 @@ fill() {
 }
 
 guarded() {
-    begin --exclude /scratch; fill; run_mirror; attach b; follows a b
+    begin --exclude /scratch; fill; run_mirror; attach b; follows a b; diff expected <(listing b)
     exits 1 touch b/new
     exits 5 second snapshot remove "$(basename "$(base b)")" --volume "$N"
     exits 5 first snapshot remove "$(basename "$(base a)")" --volume "$N"; says 'belongs to'
@@ -40,7 +40,7 @@ guarded() {
     exits 5 second mirror remove "$N"; says 'this is the copy'
     exits 6 first mirror run "$N"; says 'another process'
     echo changed | dd of=a/image bs=4096 seek=77 conv=notrunc status=none; follows a b
-    await 'tail -n 1 mirror.log | grep -q " KiB sent"'
+    await 'grep " sent in " mirror.log | tail -n 1 | grep -q " KiB sent"'
     truncate -s 20000001 a/image; mv a/d a/e; rm a/link; follows a b
     mkdir a/scratch; echo secret >a/scratch/x; touch a/after; await '[ -e "$(base b)/after" ]'
     [ ! -e "$(base b)/scratch/x" ]

@@ -95,9 +95,9 @@ public record MirrorReport(
             default -> {}
         }
         if (!mirror.getLacks().isEmpty()) {
-parts.add("the copy's cluster lacks " + mirror.getLacks());
-}
-if (mirror.getSilentMs() != 0) {
+            parts.add("the copy's cluster lacks " + mirror.getLacks());
+        }
+        if (mirror.getSilentMs() != 0) {
             parts.add("no mirror process has reported for " + time(mirror.getSilentMs()));
         } else if (!mirror.getActivity().isEmpty()) {
             parts.add(mirror.getActivity());

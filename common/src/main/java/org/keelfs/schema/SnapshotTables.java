@@ -133,10 +133,10 @@ public interface SnapshotTables {
     byte[] mirror(int volume);
 
     /** Stores the state of a mirror, or deletes it and the policy if it is empty. */
- void putMirror(int volume, byte[] state);
+    void putMirror(int volume, byte[] state);
 
- /** The encoded policy that a copy has received from its source; empty if it has none. */
- byte[] mirrorPolicy(int volume);
+    /** The encoded policy that a copy has received from its source; empty if it has none. */
+    byte[] mirrorPolicy(int volume);
 
- void putMirrorPolicy(int volume, byte[] policy);
+    void putMirrorPolicy(int volume, byte[] policy);
 }

@@ -3,7 +3,6 @@ package org.keelfs.wire;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import org.keelfs.wire.proto.MirrorProto;
 import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import java.util.List;
@@ -20,6 +19,7 @@ import org.keelfs.namespace.Xattrs;
 import org.keelfs.wire.proto.AuditProto;
 import org.keelfs.wire.proto.LimitsProto;
 import org.keelfs.wire.proto.MetadataProto;
+import org.keelfs.wire.proto.MirrorProto;
 import org.keelfs.wire.proto.NodeProto;
 import org.keelfs.wire.proto.PeopleProto;
 import org.keelfs.wire.proto.QuotaProto;
@@ -35,7 +35,8 @@ class MessageLimitsTest {
                             RpcProto.getDescriptor(),
                             NodeProto.getDescriptor(),
                             AuditProto.getDescriptor(),
-                            QuotaProto.getDescriptor(), MirrorProto.getDescriptor(),
+                            QuotaProto.getDescriptor(),
+                            MirrorProto.getDescriptor(),
                             MetadataProto.getDescriptor(),
                             PeopleProto.getDescriptor())
                     .flatMap(file -> file.getMessageTypes().stream())

@@ -163,7 +163,10 @@ final class MirrorAgent {
         }
         if (source.is(MirrorRole.MIRROR_FROZEN)
                 && copy.state.getWish() != MirrorWish.WISH_PROMOTE) {
-            source.site.ask(request -> request.setThaw(source.turn().inTurn().setCopyTurn(copy.state.getTurn())));
+            source.site.ask(
+                    request ->
+                            request.setThaw(
+                                    source.turn().inTurn().setCopyTurn(copy.state.getTurn())));
         } else if (copy.is(MirrorRole.MIRROR_FROZEN)) {
             return demoteIfUnchanged(copy);
         } else if (copy.is(MirrorRole.MIRROR_COPY)) {

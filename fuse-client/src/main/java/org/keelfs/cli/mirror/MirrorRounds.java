@@ -1,7 +1,5 @@
 package org.keelfs.cli.mirror;
 
-import org.keelfs.wire.proto.MirrorProto.MirrorPolicy;
-import org.keelfs.cli.pack.PackRuleSet;
 import java.io.IOException;
 import java.time.Instant;
 import java.time.ZoneOffset;
@@ -17,6 +15,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.pack.PackRuleSet;
 import org.keelfs.cli.session.VolumeSession;
 import org.keelfs.client.mount.VolumeSnapshots;
 import org.keelfs.client.transfer.CopyCheck;
@@ -26,6 +25,7 @@ import org.keelfs.client.volume.VolumeFiles;
 import org.keelfs.model.Name;
 import org.keelfs.report.MirrorReport;
 import org.keelfs.report.Units;
+import org.keelfs.wire.proto.MirrorProto.MirrorPolicy;
 import org.keelfs.wire.proto.MirrorProto.MirrorRequest;
 import org.keelfs.wire.proto.MirrorProto.MirrorSettings;
 import org.keelfs.wire.proto.MirrorProto.MirrorState;
@@ -123,10 +123,10 @@ final class MirrorRounds implements AutoCloseable {
             SnapshotReply taken = snapshots.create(name);
             send(name, base, state.getSettings());
             PackRuleSet rules = PackRuleSet.read(source());
-if (!rules.equals(PackRuleSet.read(copy()))) {
- rules.write(copy());
-}
-var _ = copy().snapshots().create(name);
+            if (!rules.equals(PackRuleSet.read(copy()))) {
+                rules.write(copy());
+            }
+            var _ = copy().snapshots().create(name);
             step.setName(name);
             LOG.info(
                     "{} has {}: {} sent in {} ms. {}",
@@ -136,9 +136,16 @@ var _ = copy().snapshots().create(name);
                     System.currentTimeMillis() - nowMs,
                     taken.getMessage());
         }
-        MirrorPolicy policy = MirrorSite.ask(from.site.connection(), request -> request.setReadPolicy(MirrorRequest.Nothing.getDefaultInstance())).getPolicy();
-MirrorState committed = to.site.ask(request -> request.setCommit(step.setTurn(to.turn).setPolicy(policy)));
-settle(step.clearPolicy().setLacks(committed.getLacks()));
+        MirrorPolicy policy =
+                MirrorSite.ask(
+                                from.site.connection(),
+                                request ->
+                                        request.setReadPolicy(
+                                                MirrorRequest.Nothing.getDefaultInstance()))
+                        .getPolicy();
+        MirrorState committed =
+                to.site.ask(request -> request.setCommit(step.setTurn(to.turn).setPolicy(policy)));
+        settle(step.clearPolicy().setLacks(committed.getLacks()));
         deleteOthers(all, step.getName());
     }
 

@@ -74,11 +74,12 @@ final class MirrorStream {
         var unwritten = new AtomicReference<@Nullable String>();
         var export =
                 new SnapshotExport(
-                        source.fileSystem(),
-                        MirrorSite.ROOT,
-                        name,
-                        new TransferReport(unsent::set, ProgressLine.HIDDEN),
-                        Executors::newVirtualThreadPerTaskExecutor);
+                                source.fileSystem(),
+                                MirrorSite.ROOT,
+                                name,
+                                new TransferReport(unsent::set, ProgressLine.HIDDEN),
+                                Executors::newVirtualThreadPerTaskExecutor)
+                        .excluding(MirrorRounds.excluded(settings));
         Set<ImportOption> options = Set.of(ImportOption.ROLLBACK);
         if (!base.isEmpty()) {
             importInto(copy, _ -> {}).resetTo(export.idOf(base), base);
@@ -97,7 +98,8 @@ final class MirrorStream {
                             if (base.isEmpty()) {
                                 export.writeTo(out);
                             } else {
-                                export.writeChangesTo(out, base, source.snapshots());
+                                export.writeChangesTo(
+                                        out, base, source.snapshots(), source.chunkMaps());
                             }
                             exported.complete(true);
                         } catch (RuntimeException e) {

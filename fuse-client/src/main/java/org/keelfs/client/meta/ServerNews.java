@@ -8,8 +8,8 @@ import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.proto.QuotaProto.QuotaNoticeReply;
 
 /**
- * What the metadata server last reported about its disk space, the volume's quotas, and the snapshot
- * to show. Thread-safe.
+ * What the metadata server last reported about its disk space, the volume's quotas, and the
+ * snapshot to show. Thread-safe.
  */
 public final class ServerNews {
     private volatile boolean diskFull;

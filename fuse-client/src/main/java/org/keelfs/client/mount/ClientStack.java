@@ -389,7 +389,9 @@ public final class ClientStack implements AutoCloseable {
                 session.record().pages());
     }
 
-    /** A command stays in the snapshot in which it has begun, so that its result is of one state. */
+    /**
+     * A command stays in the snapshot in which it has begun, so that its result is of one state.
+     */
     private IntSupplier followShownSnapshot(ClientKind kind) {
         ServerNews news = session.news();
         news.onLiveTreeHidden(vfs::revalidateKernel);
@@ -398,7 +400,8 @@ public final class ClientStack implements AutoCloseable {
     }
 
     private BlockParts newBlockParts(ChunkIo io) {
-        return new BlockParts(fileSystemAt(InodeId.ROOT), checked, session, locks, io, keeper.keys(), blocking);
+        return new BlockParts(
+                fileSystemAt(InodeId.ROOT), checked, session, locks, io, keeper.keys(), blocking);
     }
 
     private void serveMetrics() {

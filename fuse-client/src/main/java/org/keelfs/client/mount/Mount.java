@@ -316,9 +316,8 @@ public final class Mount {
 
     /** The jnr adapter works with paths, so the kernel refers to none of its inodes. */
     private FileSystem filesAt(InodeId top) {
-FileSystem files = stack.fileSystemAt(top);
-        return adapter instanceof KernelMount
-                ? new StaleSnapshots(files, stack.vfs()) : files;
+        FileSystem files = stack.fileSystemAt(top);
+        return adapter instanceof KernelMount ? new StaleSnapshots(files, stack.vfs()) : files;
     }
 
     private FileSystem forKernel(FileSystem shown, boolean isExported) {

@@ -1,7 +1,7 @@
 package org.keelfs.client.mount;
 
-import java.util.function.Function;
 import java.util.List;
+import java.util.function.Function;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.api.Call;
@@ -41,14 +41,13 @@ final class Subtree {
      * Finds the directory, and returns the file system below it. Throws ENOENT, ENOTDIR or EACCES.
      */
     FileSystem open(FileSystem volume, Function<InodeId, FileSystem> filesAt) {
-InodeId directory = find(volume);
-return openAt(filesAt.apply(directory), directory);
+        InodeId directory = find(volume);
+        return openAt(filesAt.apply(directory), directory);
     }
 
     /** Returns the file system below a directory that an earlier process has found. */
-    FileSystem openAt(ClientStack stack, InodeId directory) {
+    FileSystem openAt(FileSystem files, InodeId directory) {
         top = directory;
-        FileSystem files = stack.fileSystemAt(directory);
         return path.isEmpty() ? files : new SubtreeFileSystem(files, this);
     }
 

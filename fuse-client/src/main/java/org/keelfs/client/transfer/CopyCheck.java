@@ -1,6 +1,5 @@
 package org.keelfs.client.transfer;
 
-import org.keelfs.namespace.Xattrs;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.List;
@@ -16,6 +15,7 @@ import org.keelfs.client.volume.VolumeFile;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.FileType;
 import org.keelfs.model.Name;
+import org.keelfs.namespace.Xattrs;
 
 /**
  * Compares a directory tree with its copy in another volume, byte for byte and with all attributes
@@ -87,7 +87,8 @@ public record CopyCheck(Volume source, Volume copy, List<EntryPath> excluded) {
     }
 
     private static Map<Name, ByteBuffer> xattrs(Volume tree, Attributes file) {
-        return tree.xattrs(file.inode()).entrySet().stream().filter(each -> !each.getKey().equals(Xattrs.PACK_RULES))
+        return tree.xattrs(file.inode()).entrySet().stream()
+                .filter(each -> !each.getKey().equals(Xattrs.PACK_RULES))
                 .collect(
                         Collectors.toMap(
                                 Map.Entry::getKey, each -> ByteBuffer.wrap(each.getValue())));

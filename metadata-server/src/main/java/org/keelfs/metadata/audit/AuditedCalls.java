@@ -89,7 +89,12 @@ public final class AuditedCalls {
                     CommitPackRequest _ ->
                     true;
             case VolumeRequest r -> !r.hasCreate();
-            case MirrorRequest r -> r.hasRead() || r.hasReadPolicy() || r.hasReport() || r.hasSettle() || r.hasCommit();
+            case MirrorRequest r ->
+                    r.hasRead()
+                            || r.hasReadPolicy()
+                            || r.hasReport()
+                            || r.hasSettle()
+                            || r.hasCommit();
             case FsckRequest r -> r.getRun() != 0;
             case DiffRequest r -> r.getAfter() != 0;
             case WatchRequest r -> r.getRing() != 0;

@@ -1,30 +1,30 @@
 package org.keelfs.metadata.mirror;
 
-import org.keelfs.schema.LinkRow;
-import java.util.function.Predicate;
-import org.keelfs.schema.Tables;
-import org.keelfs.metadata.quota.SetQuotaTransaction;
-import org.keelfs.schema.ScheduleRow;
-import org.slf4j.LoggerFactory;
-import org.keelfs.schema.UserRow;
+import com.google.protobuf.InvalidProtocolBufferException;
 import java.nio.charset.StandardCharsets;
-import org.keelfs.schema.Usage;
-import org.keelfs.model.InodeId;
-import org.keelfs.wire.QuotaCodec;
-import org.slf4j.Logger;
-import org.keelfs.wire.proto.QuotaProto.SetQuotaRequest;
-import org.keelfs.base.FsException;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Predicate;
+import org.keelfs.base.FsException;
 import org.keelfs.base.InvariantViolation;
 import org.keelfs.base.Printable;
+import org.keelfs.metadata.quota.SetQuotaTransaction;
+import org.keelfs.model.InodeId;
+import org.keelfs.schema.EntryRow;
+import org.keelfs.schema.LinkRow;
 import org.keelfs.schema.QuotaAccount;
 import org.keelfs.schema.QuotaRow;
-import java.util.List;
-import org.keelfs.wire.proto.QuotaProto.UsageValue;
-import org.keelfs.schema.EntryRow;
-import com.google.protobuf.InvalidProtocolBufferException;
-import java.util.ArrayDeque;
+import org.keelfs.schema.ScheduleRow;
+import org.keelfs.schema.Tables;
+import org.keelfs.schema.Usage;
+import org.keelfs.schema.UserRow;
+import org.keelfs.wire.QuotaCodec;
 import org.keelfs.wire.proto.MirrorProto.MirrorPolicy;
+import org.keelfs.wire.proto.QuotaProto.SetQuotaRequest;
+import org.keelfs.wire.proto.QuotaProto.UsageValue;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Carries the quotas and the schedule of a volume to its copy, and compares the users. Quotas hold
@@ -53,19 +53,32 @@ public record MirrorPolicies(Tables tables, int volume) {
         }
         for (QuotaRow row : quotas()) {
             String name = nameOf(row.account());
-            if (policy.getQuotasCount() == QUOTAS_MAX || name.getBytes(StandardCharsets.UTF_8).length > PATH_BYTES_MAX) {
+            if (policy.getQuotasCount() == QUOTAS_MAX
+                    || name.getBytes(StandardCharsets.UTF_8).length > PATH_BYTES_MAX) {
                 policy.setOmittedQuotas(policy.getOmittedQuotas() + 1);
             } else {
-                policy.addQuotasBuilder().setKindValue(row.account().kind().ordinal()).setName(name).setLimit(QuotaCodec.encode(row.limit()));
+                policy.addQuotasBuilder()
+                        .setKindValue(row.account().kind().ordinal())
+                        .setName(name)
+                        .setLimit(QuotaCodec.encode(row.limit()));
             }
         }
-        tables.users().usersAfter("", Integer.MAX_VALUE).stream().filter(mayUse).limit(USERS_MAX)
-                .forEach(user -> policy.addUsers(MirrorPolicy.User.newBuilder().setName(user.name()).setUid(user.uid())));
+        tables.users().usersAfter("", Integer.MAX_VALUE).stream()
+                .filter(mayUse)
+                .limit(USERS_MAX)
+                .forEach(
+                        user ->
+                                policy.addUsers(
+                                        MirrorPolicy.User.newBuilder()
+                                                .setName(user.name())
+                                                .setUid(user.uid())));
         return policy.build();
     }
 
     private List<QuotaRow> quotas() {
-        return tables.usage().quotas().stream().filter(row -> row.account().volume() == volume).toList();
+        return tables.usage().quotas().stream()
+                .filter(row -> row.account().volume() == volume)
+                .toList();
     }
 
     private String nameOf(QuotaAccount account) {
@@ -73,8 +86,13 @@ public record MirrorPolicies(Tables tables, int volume) {
             return Long.toString(account.id());
         }
         var names = new ArrayDeque<String>();
-        List<LinkRow> links = account.kind() == QuotaAccount.Kind.VOLUME ? List.of() : tables.links(new InodeId(account.id()), 1);
-        while (!links.isEmpty() && tables.entryAt(links.getFirst().directory(), links.getFirst().position()) instanceof EntryRow entry) {
+        List<LinkRow> links =
+                account.kind() == QuotaAccount.Kind.VOLUME
+                        ? List.of()
+                        : tables.links(new InodeId(account.id()), 1);
+        while (!links.isEmpty()
+                && tables.entryAt(links.getFirst().directory(), links.getFirst().position())
+                        instanceof EntryRow entry) {
             names.push(entry.name().toString());
             links = tables.links(links.getFirst().directory(), 1);
         }
@@ -101,8 +119,16 @@ public record MirrorPolicies(Tables tables, int volume) {
     String lacks(MirrorPolicy policy) {
         List<String> missing =
                 policy.getUsersList().stream()
-                        .filter(each -> !(tables.users().user(each.getName()) instanceof UserRow own && own.uid() == each.getUid()))
-                        .map(each -> each.getName() + " (uid " + Integer.toUnsignedString(each.getUid()) + ")")
+                        .filter(
+                                each ->
+                                        !(tables.users().user(each.getName()) instanceof UserRow own
+                                                && own.uid() == each.getUid()))
+                        .map(
+                                each ->
+                                        each.getName()
+                                                + " (uid "
+                                                + Integer.toUnsignedString(each.getUid())
+                                                + ")")
                         .toList();
         var parts = new ArrayList<>(missing.subList(0, Math.min(missing.size(), NAMED_USERS_MAX)));
         if (missing.size() > NAMED_USERS_MAX) {
@@ -121,7 +147,10 @@ public record MirrorPolicies(Tables tables, int volume) {
             var request =
                     SetQuotaRequest.newBuilder()
                             .setVolume(volumeName)
-                            .setSize(limit.getBlocks() == Usage.NO_LIMIT ? 0 : limit.getBlocks() * Usage.BLOCK_BYTES)
+                            .setSize(
+                                    limit.getBlocks() == Usage.NO_LIMIT
+                                            ? 0
+                                            : limit.getBlocks() * Usage.BLOCK_BYTES)
                             .setFiles(limit.getFiles() == Usage.NO_LIMIT ? 0 : limit.getFiles());
             switch (quota.getKind()) {
                 case OWNING_USER -> request.setUser(quota.getName());
@@ -131,7 +160,9 @@ public record MirrorPolicies(Tables tables, int volume) {
             try {
                 var _ = new SetQuotaTransaction(request.build()).apply(tables);
             } catch (FsException e) {
-                LOG.warn("A quota of the former source cannot begin: {}", Printable.of(String.valueOf(e.getMessage())));
+                LOG.warn(
+                        "A quota of the former source cannot begin: {}",
+                        Printable.of(String.valueOf(e.getMessage())));
             }
         }
     }

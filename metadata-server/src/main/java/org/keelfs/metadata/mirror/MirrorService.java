@@ -1,10 +1,5 @@
 package org.keelfs.metadata.mirror;
 
-import org.keelfs.metadata.snapshot.SnapshotService;
-import org.keelfs.schema.Tables;
-import org.keelfs.schema.VolumeRow;
-import org.keelfs.metadata.users.Accounts;
-import org.keelfs.wire.proto.MirrorProto.MirrorPolicy;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -15,9 +10,11 @@ import org.keelfs.base.Futures;
 import org.keelfs.metadata.log.CallReplies;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
-import org.keelfs.metadata.users.MirrorRows;
 import org.keelfs.metadata.service.MirrorWriters;
 import org.keelfs.metadata.session.Sessions.Session;
+import org.keelfs.metadata.snapshot.SnapshotService;
+import org.keelfs.metadata.users.Accounts;
+import org.keelfs.metadata.users.MirrorRows;
 import org.keelfs.metadata.users.Narrowings;
 import org.keelfs.report.MirrorReport;
 import org.keelfs.rpc.RpcException;
@@ -25,8 +22,11 @@ import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.Rpcs;
+import org.keelfs.schema.Tables;
+import org.keelfs.schema.VolumeRow;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
+import org.keelfs.wire.proto.MirrorProto.MirrorPolicy;
 import org.keelfs.wire.proto.MirrorProto.MirrorReply;
 import org.keelfs.wire.proto.MirrorProto.MirrorRequest;
 import org.keelfs.wire.proto.MirrorProto.MirrorRole;
@@ -88,24 +88,32 @@ public record MirrorService(
                             : log.submitSynced(step.get());
         }
         return done.thenComposeAsync(
- now -> onChanged(volume, request, before, now).thenApplyAsync(_ -> reply(volume, request, now), context.executor()), context.executor());
-}
+                now ->
+                        onChanged(volume, request, before, now)
+                                .thenApplyAsync(
+                                        _ -> reply(volume, request, now), context.executor()),
+                context.executor());
+    }
 
-private MirrorReply reply(int volume, MirrorRequest request, MirrorState state) {
- var reply = MirrorReply.newBuilder().setState(state).setStatus(MirrorRows.status(request.getVolume(), state, nowMs()));
- if (request.hasReadPolicy()) {
-  reply.setPolicy(context.log().<MirrorPolicy>read(tables -> policyOf(tables, volume)));
- }
- return reply.build();
-}
+    private MirrorReply reply(int volume, MirrorRequest request, MirrorState state) {
+        var reply =
+                MirrorReply.newBuilder()
+                        .setState(state)
+                        .setStatus(MirrorRows.status(request.getVolume(), state, nowMs()));
+        if (request.hasReadPolicy()) {
+            reply.setPolicy(context.log().<MirrorPolicy>read(tables -> policyOf(tables, volume)));
+        }
+        return reply.build();
+    }
 
-private static MirrorPolicy policyOf(Tables tables, int volume) {
- var accounts = new Accounts(tables);
- VolumeRow row = tables.volume(volume);
- return new MirrorPolicies(tables, volume).describe(user -> row != null && accounts.privilegesOf(user, row) != null);
-}
+    private static MirrorPolicy policyOf(Tables tables, int volume) {
+        var accounts = new Accounts(tables);
+        VolumeRow row = tables.volume(volume);
+        return new MirrorPolicies(tables, volume)
+                .describe(user -> row != null && accounts.privilegesOf(user, row) != null);
+    }
 
-private long nowMs() {
+    private long nowMs() {
         return context.clock().wallNs() / 1_000_000;
     }
 
@@ -166,8 +174,11 @@ private long nowMs() {
                 "The mirror of volume {} is now in the role {}",
                 request.getVolume(),
                 now.getRole());
-        String keep = context.log().read(tables -> new MirrorPolicies(tables, volume).stored()).getSchedule();
-boolean beginsSchedule =
+        String keep =
+                context.log()
+                        .read(tables -> new MirrorPolicies(tables, volume).stored())
+                        .getSchedule();
+        boolean beginsSchedule =
                 MirrorRows.isBeingWritten(before)
                         && now.getRole() == MirrorRole.MIRROR_SOURCE
                         && !keep.isEmpty()

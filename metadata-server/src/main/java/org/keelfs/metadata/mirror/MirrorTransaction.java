@@ -1,9 +1,9 @@
 package org.keelfs.metadata.mirror;
 
-import org.keelfs.metadata.users.MirrorRows;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.metadata.log.Transaction;
+import org.keelfs.metadata.users.MirrorRows;
 import org.keelfs.report.MirrorReport;
 import org.keelfs.schema.MetadataFormat;
 import org.keelfs.schema.Tables;
@@ -29,19 +29,19 @@ public record MirrorTransaction(int volume, MirrorRequest request, String caller
     @Override
     public MirrorState apply(Tables tables) {
         MirrorState now = MirrorRows.of(tables, volume);
-MirrorState next = next(tables);
-var policies = new MirrorPolicies(tables, volume);
-if (request.hasCommit()) {
- policies.store(request.getCommit().getPolicy());
-} else if (MirrorRows.isBeingWritten(now) && next.getRole() == MirrorRole.MIRROR_SOURCE) {
- policies.beginQuotas(request.getVolume());
-} else if (MirrorRows.isOriginal(now) && next.getRole() == MirrorRole.MIRROR_COPY) {
- policies.endQuotas();
-}
-if (!next.equals(now)) {
- tables.snapshots().putMirror(volume, next.toByteArray());
-}
-return next;
+        MirrorState next = next(tables);
+        var policies = new MirrorPolicies(tables, volume);
+        if (request.hasCommit()) {
+            policies.store(request.getCommit().getPolicy());
+        } else if (MirrorRows.isBeingWritten(now) && next.getRole() == MirrorRole.MIRROR_SOURCE) {
+            policies.beginQuotas(request.getVolume());
+        } else if (MirrorRows.isOriginal(now) && next.getRole() == MirrorRole.MIRROR_COPY) {
+            policies.endQuotas();
+        }
+        if (!next.equals(now)) {
+            tables.snapshots().putMirror(volume, next.toByteArray());
+        }
+        return next;
     }
 
     /** Returns the state after this step, or throws. Changes nothing. */
@@ -67,17 +67,17 @@ return next;
             case COMMIT -> commit(tables, next);
             case SETTLE -> settle(tables, next);
             case FREEZE -> freeze(next);
-case THAW -> thaw(next);
-case PROMOTE -> promote(next);
+            case THAW -> thaw(next);
+            case PROMOTE -> promote(next);
             case FOLLOW -> follow(tables, next);
             case ANSWER -> answer(next);
             case ACTION_NOT_SET -> throw new FsException(Errno.EINVAL, "the request has no action");
         }
         if (now.getWish() == MirrorWish.WISH_PROMOTE && next.getWish() != MirrorWish.WISH_PROMOTE) {
- // No late call of a switch that was given up may complete a later one.
- next.setTurn(now.getTurn() + 1);
-}
-return next.build();
+            // No late call of a switch that was given up may complete a later one.
+            next.setTurn(now.getTurn() + 1);
+        }
+        return next.build();
     }
 
     private static MirrorState.Builder inTurn(MirrorState.Builder state, long turn, boolean fits) {
@@ -251,12 +251,14 @@ return next.build();
     private void commit(Tables tables, MirrorState.Builder state) {
         MirrorRequest.Base base = request.getCommit();
         inTurn(state, base.getTurn(), is(state, MirrorRole.MIRROR_COPY));
-        setBase(tables, state, base).setLacks(new MirrorPolicies(tables, volume).lacks(base.getPolicy()));
+        setBase(tables, state, base)
+                .setLacks(new MirrorPolicies(tables, volume).lacks(base.getPolicy()));
     }
 
     private void settle(Tables tables, MirrorState.Builder state) {
         MirrorRequest.Base base = request.getSettle();
-        setBase(tables, inTurn(state, base.getTurn(), MirrorRows.isOriginal(state.build())), base).setLacks(base.getLacks());
+        setBase(tables, inTurn(state, base.getTurn(), MirrorRows.isOriginal(state.build())), base)
+                .setLacks(base.getLacks());
     }
 
     private MirrorState.Builder setBase(
@@ -274,18 +276,23 @@ return next.build();
     }
 
     private void freeze(MirrorState.Builder state) {
- MirrorRequest.InTurn step = request.getFreeze();
- inTurn(state, step.getTurn(), MirrorRows.isOriginal(state.build())).setRole(MirrorRole.MIRROR_FROZEN).setFrozenFor(Math.max(state.getFrozenFor(), step.getCopyTurn()));
-}
+        MirrorRequest.InTurn step = request.getFreeze();
+        inTurn(state, step.getTurn(), MirrorRows.isOriginal(state.build()))
+                .setRole(MirrorRole.MIRROR_FROZEN)
+                .setFrozenFor(Math.max(state.getFrozenFor(), step.getCopyTurn()));
+    }
 
-/** Only a later turn of the copy proves that its promotion can no longer happen. */
-private void thaw(MirrorState.Builder state) {
- MirrorRequest.InTurn step = request.getThaw();
- boolean isGivenUp = MirrorRows.isOriginal(state.build()) && MirrorRows.hasOwnGeneration(state.build()) && step.getCopyTurn() > state.getFrozenFor();
- inTurn(state, step.getTurn(), isGivenUp).setRole(MirrorRole.MIRROR_SOURCE);
-}
+    /** Only a later turn of the copy proves that its promotion can no longer happen. */
+    private void thaw(MirrorState.Builder state) {
+        MirrorRequest.InTurn step = request.getThaw();
+        boolean isGivenUp =
+                MirrorRows.isOriginal(state.build())
+                        && MirrorRows.hasOwnGeneration(state.build())
+                        && step.getCopyTurn() > state.getFrozenFor();
+        inTurn(state, step.getTurn(), isGivenUp).setRole(MirrorRole.MIRROR_SOURCE);
+    }
 
-private void promote(MirrorState.Builder state) {
+    private void promote(MirrorState.Builder state) {
         boolean isWanted =
                 is(state, MirrorRole.MIRROR_COPY) && state.getWish() == MirrorWish.WISH_PROMOTE;
         inTurn(state, request.getPromote().getTurn(), isWanted).clearWish().clearVerdict();

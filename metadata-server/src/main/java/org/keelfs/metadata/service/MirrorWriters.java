@@ -1,6 +1,5 @@
 package org.keelfs.metadata.service;
 
-import org.keelfs.metadata.users.MirrorRows;
 import com.google.protobuf.ByteString;
 import java.util.List;
 import java.util.Set;
@@ -10,6 +9,7 @@ import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
+import org.keelfs.metadata.users.MirrorRows;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcStatus;

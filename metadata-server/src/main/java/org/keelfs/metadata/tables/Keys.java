@@ -51,7 +51,7 @@ final class Keys {
     static final byte BACKUPS = 82;
     static final byte SCHEDULE = 85;
     static final byte MIRROR = 86;
- static final byte MIRROR_POLICY = 87;
+    static final byte MIRROR_POLICY = 87;
 
     private Keys() {}
 

@@ -84,7 +84,7 @@ record StoredRemovedVolumes(KeySpace keys) implements RemovedVolumeTables {
         keys.delete(Family.CLUSTER, Keys.of(Keys.VOLUME, volume.id()));
         keys.delete(Family.CLUSTER, Keys.of(Keys.SCHEDULE, volume.id()));
         keys.delete(Family.CLUSTER, Keys.of(Keys.MIRROR, volume.id()));
-keys.delete(Family.CLUSTER, Keys.of(Keys.MIRROR_POLICY, volume.id()));
+        keys.delete(Family.CLUSTER, Keys.of(Keys.MIRROR_POLICY, volume.id()));
         put(RemovedVolumeRow.of(volume));
         var users = new StoredUsers(keys);
         users.members(volume.id())

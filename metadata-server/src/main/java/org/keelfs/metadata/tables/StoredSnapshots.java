@@ -425,23 +425,24 @@ final class StoredSnapshots implements SnapshotTables {
     public void putMirror(int volume, byte[] state) {
         if (state.length == 0) {
             keys.delete(Family.CLUSTER, Keys.of(Keys.MIRROR, volume));
-keys.delete(Family.CLUSTER, Keys.of(Keys.MIRROR_POLICY, volume));
+            keys.delete(Family.CLUSTER, Keys.of(Keys.MIRROR_POLICY, volume));
         } else {
             keys.put(Family.CLUSTER, Keys.of(Keys.MIRROR, volume), state);
         }
     }
 
     @Override
-public byte[] mirrorPolicy(int volume) {
- return Objects.requireNonNullElse(keys.get(Family.CLUSTER, Keys.of(Keys.MIRROR_POLICY, volume)), new byte[0]);
-}
+    public byte[] mirrorPolicy(int volume) {
+        return Objects.requireNonNullElse(
+                keys.get(Family.CLUSTER, Keys.of(Keys.MIRROR_POLICY, volume)), new byte[0]);
+    }
 
-@Override
-public void putMirrorPolicy(int volume, byte[] policy) {
- keys.put(Family.CLUSTER, Keys.of(Keys.MIRROR_POLICY, volume), policy);
-}
+    @Override
+    public void putMirrorPolicy(int volume, byte[] policy) {
+        keys.put(Family.CLUSTER, Keys.of(Keys.MIRROR_POLICY, volume), policy);
+    }
 
-@Override
+    @Override
     public void deleteSchedule(int volume) {
         keys.delete(Family.CLUSTER, Keys.of(Keys.SCHEDULE, volume));
     }

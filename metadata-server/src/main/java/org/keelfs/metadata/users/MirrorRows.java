@@ -171,7 +171,8 @@ public final class MirrorRows {
                 .setAgeMs(Math.max(0, nowMs - state.getCurrentMs()))
                 .setMaxAgeMs(state.getSettings().getMaxAgeMs())
                 .setSilentMs(silentMs > SILENT_MS ? silentMs : 0)
-                .setActivity(state.getActivity()).setLacks(state.getLacks())
+                .setActivity(state.getActivity())
+                .setLacks(state.getLacks())
                 .build();
     }
 }

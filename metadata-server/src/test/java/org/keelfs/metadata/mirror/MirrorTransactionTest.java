@@ -4,34 +4,35 @@ import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
-import org.keelfs.metadata.users.MirrorRows;
-import org.keelfs.wire.proto.MirrorProto.MirrorSettings;
-import org.junit.jupiter.params.provider.ValueSource;
-import org.keelfs.base.FsException;
-import org.junit.jupiter.params.ParameterizedTest;
+
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import java.util.ArrayList;
-import org.keelfs.wire.proto.MirrorProto.MirrorWish;
-import java.util.Random;
-import java.util.function.UnaryOperator;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import org.keelfs.wire.proto.MirrorProto.MirrorState;
-import org.keelfs.metadata.tables.StoredTables;
-import java.util.HashMap;
-import org.keelfs.wire.proto.MirrorProto.MirrorRole;
-import org.keelfs.base.Errno;
-import org.keelfs.report.MirrorReport;
-import java.util.HashSet;
-import org.keelfs.schema.VolumeRow;
+import java.util.Random;
 import java.util.Set;
+import java.util.function.UnaryOperator;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
 import org.keelfs.metadata.tables.MemoryKeys;
-import org.keelfs.wire.proto.MirrorProto.MirrorRequest;
-import org.keelfs.schema.MetadataFormat;
-import org.keelfs.schema.Tables;
-import com.google.errorprone.annotations.CanIgnoreReturnValue;
-import org.keelfs.schema.SnapshotRow;
+import org.keelfs.metadata.tables.StoredTables;
+import org.keelfs.metadata.users.MirrorRows;
 import org.keelfs.model.InodeId;
+import org.keelfs.report.MirrorReport;
 import org.keelfs.schema.Counter;
+import org.keelfs.schema.MetadataFormat;
+import org.keelfs.schema.SnapshotRow;
+import org.keelfs.schema.Tables;
+import org.keelfs.schema.VolumeRow;
+import org.keelfs.wire.proto.MirrorProto.MirrorRequest;
+import org.keelfs.wire.proto.MirrorProto.MirrorRole;
+import org.keelfs.wire.proto.MirrorProto.MirrorSettings;
+import org.keelfs.wire.proto.MirrorProto.MirrorState;
+import org.keelfs.wire.proto.MirrorProto.MirrorWish;
 
 /** Two sites, a mirror process whose calls may arrive late, and administrators, at random. */
 final class MirrorTransactionTest {
@@ -71,7 +72,9 @@ final class MirrorTransactionTest {
 
         @CanIgnoreReturnValue
         MirrorState apply(UnaryOperator<MirrorRequest.Builder> action) {
-            return new MirrorTransaction(1, action.apply(MirrorRequest.newBuilder()).build(), "host", 1).apply(tables);
+            return new MirrorTransaction(
+                            1, action.apply(MirrorRequest.newBuilder()).build(), "host", 1)
+                    .apply(tables);
         }
 
         void snapshot(String name) {
@@ -83,7 +86,8 @@ final class MirrorTransactionTest {
 
     /** The steps of the process are those of {@code MirrorAgent} and {@code MirrorRounds}. */
     private static final class TwoSites {
-        private static final MirrorRequest.Nothing NOTHING = MirrorRequest.Nothing.getDefaultInstance();
+        private static final MirrorRequest.Nothing NOTHING =
+                MirrorRequest.Nothing.getDefaultInstance();
 
         final ModelSite home = new ModelSite();
         final ModelSite away = new ModelSite();
@@ -100,7 +104,11 @@ final class MirrorTransactionTest {
             this.forces = forces;
             var start = MirrorRequest.Start.newBuilder().setAccount("mirror-1");
             away.apply(request -> request.setStart(start));
-            home.apply(request -> request.setStart(start.setPair(1).setSettings(MirrorSettings.getDefaultInstance())));
+            home.apply(
+                    request ->
+                            request.setStart(
+                                    start.setPair(1)
+                                            .setSettings(MirrorSettings.getDefaultInstance())));
         }
 
         void play() {
@@ -111,9 +119,19 @@ final class MirrorTransactionTest {
             late.forEach(TwoSites::mayFail);
             for (int i = 0; i < 6; i++) {
                 mayFail(this::step);
-                List.of(home, away).forEach(site -> mayFail(() -> site.apply(request -> request.setDemote(NOTHING))));
+                List.of(home, away)
+                        .forEach(
+                                site ->
+                                        mayFail(
+                                                () ->
+                                                        site.apply(
+                                                                request ->
+                                                                        request.setDemote(
+                                                                                NOTHING))));
             }
-            assertEquals(Set.of(MirrorRole.MIRROR_SOURCE, MirrorRole.MIRROR_COPY), new HashSet<>(List.of(home.state().getRole(), away.state().getRole())));
+            assertEquals(
+                    Set.of(MirrorRole.MIRROR_SOURCE, MirrorRole.MIRROR_COPY),
+                    new HashSet<>(List.of(home.state().getRole(), away.state().getRole())));
             assertEquals(home.tree, away.tree);
         }
 
@@ -128,7 +146,8 @@ final class MirrorTransactionTest {
         private void disturb() {
             ModelSite site = random.nextBoolean() ? home : away;
             switch (random.nextInt(12)) {
-                case 0, 1, 2 -> site.tree = site.is(MirrorRole.MIRROR_SOURCE) ? ++lastWrite : site.tree;
+                case 0, 1, 2 ->
+                        site.tree = site.is(MirrorRole.MIRROR_SOURCE) ? ++lastWrite : site.tree;
                 case 3, 4 -> site.apply(request -> request.setWish(MirrorWish.WISH_PROMOTE));
                 case 5 -> site.apply(request -> request.setWish(MirrorWish.WISH_NONE));
                 case 6 -> site.apply(request -> request.setDemote(NOTHING));
@@ -147,7 +166,12 @@ final class MirrorTransactionTest {
         }
 
         private static void restore(ModelSite site, boolean rehearses) {
-            MirrorState begun = site.apply(request -> request.setForce(MirrorRequest.Restore.newBuilder().setRehearses(rehearses)));
+            MirrorState begun =
+                    site.apply(
+                            request ->
+                                    request.setForce(
+                                            MirrorRequest.Restore.newBuilder()
+                                                    .setRehearses(rehearses)));
             if (site.is(MirrorRole.MIRROR_RESTORING)) {
                 site.tree = site.snapshots.get(begun.getBase());
                 site.apply(request -> request.setRestored(turns(begun, begun)));
@@ -171,15 +195,21 @@ final class MirrorTransactionTest {
 
         private void check() {
             if (!forces) {
-                assertFalse(home.is(MirrorRole.MIRROR_SOURCE) && away.is(MirrorRole.MIRROR_SOURCE), "two sources");
+                assertFalse(
+                        home.is(MirrorRole.MIRROR_SOURCE) && away.is(MirrorRole.MIRROR_SOURCE),
+                        "two sources");
                 for (ModelSite site : List.of(home, away)) {
-                    assertTrue(!site.is(MirrorRole.MIRROR_SOURCE) || site.tree == lastWrite, "a lost write");
+                    assertTrue(
+                            !site.is(MirrorRole.MIRROR_SOURCE) || site.tree == lastWrite,
+                            "a lost write");
                 }
             }
         }
 
         private static MirrorRequest.InTurn.Builder turns(MirrorState own, MirrorState copy) {
-            return MirrorRequest.InTurn.newBuilder().setTurn(own.getTurn()).setCopyTurn(copy.getTurn());
+            return MirrorRequest.InTurn.newBuilder()
+                    .setTurn(own.getTurn())
+                    .setCopyTurn(copy.getTurn());
         }
 
         private void step() {
@@ -189,7 +219,10 @@ final class MirrorTransactionTest {
             if (here.getGeneration() != there.getGeneration()) {
                 boolean isHomeNewer = here.getGeneration() > there.getGeneration();
                 MirrorState newer = isHomeNewer ? here : there;
-                var follow = MirrorRequest.Follow.newBuilder().setGeneration(newer.getGeneration()).setBase(newer.getBase());
+                var follow =
+                        MirrorRequest.Follow.newBuilder()
+                                .setGeneration(newer.getGeneration())
+                                .setBase(newer.getBase());
                 call(isHomeNewer ? away : home, request -> request.setFollow(follow));
             } else if (here.getGeneration() % 2 == 0) {
                 act(home, here, away, there);
@@ -220,8 +253,20 @@ final class MirrorTransactionTest {
             from.snapshot(name);
             to.tree = from.tree;
             to.snapshot(name);
-            call(to, request -> request.setCommit(MirrorRequest.Base.newBuilder().setName(name).setTurn(copy.getTurn())));
-            call(from, request -> request.setSettle(MirrorRequest.Base.newBuilder().setName(name).setTurn(source.getTurn())));
+            call(
+                    to,
+                    request ->
+                            request.setCommit(
+                                    MirrorRequest.Base.newBuilder()
+                                            .setName(name)
+                                            .setTurn(copy.getTurn())));
+            call(
+                    from,
+                    request ->
+                            request.setSettle(
+                                    MirrorRequest.Base.newBuilder()
+                                            .setName(name)
+                                            .setTurn(source.getTurn())));
         }
     }
 }
