@@ -21,7 +21,7 @@ begin() {
 # reports first|second TEXT: waits for a text in the mirror's status.
 reports() { await "{ $1 mirror status || true; } | grep '^mirror $N ' >said; grep -q -- '$2' said" || { cat said >&2; return 1; }; }
 listing() { (cd "$1" && find . -printf '%P %y %m %U %G %n %T@ %l\n' | sort && find . -type f -exec md5sum {} + | sort); }
-base() { find "$1/.snapshots" -maxdepth 1 -name 'keelfs-mirror-*' | sort | tail -n 1; }
+base() { printf '%s\n' "$1"/.snapshots/keelfs-mirror-* | tail -n 1; }
 # follows FROM TO: waits until the newest snapshot at TO equals the tree at FROM.
 follows() { listing "$1" >expected; await "listing \"\$(base $2)\" >found 2>&1; cmp -s expected found" || { diff expected found >&2; return 1; }; }
 # The newest snapshot of the copy is complete, even if it lacks its commit.
@@ -36,7 +36,7 @@ guarded() {
     exits 1 touch b/new
     exits 5 second snapshot remove "$(basename "$(base b)")" --volume "$N"
     exits 5 first snapshot remove "$(basename "$(base a)")" --volume "$N"; says 'belongs to'
-    exits 5 second snapshot restore "$(basename "$(base b)")" --volume "$N" --yes
+    if second restore /link --to /new --from "$(basename "$(base b)")" --volume "$N"; then false; fi
     exits 5 second mirror remove "$N"; says 'this is the copy'
     exits 6 first mirror run "$N"; says 'another process'
     echo changed | dd of=a/image bs=4096 seek=77 conv=notrunc status=none; follows a b
@@ -98,10 +98,11 @@ failures() {
     reports second 'cannot write the copy'; is_whole
     rm a/large; follows a b
 
-    kill $mirror; head -c 4M /dev/urandom >a/damaged; sync a/damaged
-    touch stamp; dd if=/dev/urandom of=a/damaged bs=4M count=1 conv=notrunc,fsync status=none
-    find "$D/data/node1" -type f -newer stamp -size +3M ! -path '*index*' -exec dd if=/dev/zero of={} bs=1 seek=1000000 count=9 conv=notrunc status=none \;
-    run_mirror; reports first 'cannot read the source: .*damaged'; is_whole
+    kill $mirror; wait $mirror || true; head -c 4M /dev/urandom >a/damaged; sync a/damaged
+    end TERM node1
+    local segment; segment=$(find "$D/data/node1" -name '*.segment' -printf '%T@ %p\n' | sort -n | sed -n '$s/^[^ ]* //p')
+    echo rotten | dd of="$segment" bs=1 seek=$(($(stat -c %s "$segment") - 1000000)) conv=notrunc status=none
+    start node1; run_mirror; reports first 'cannot read the source: .*damaged'; is_whole
     rm a/damaged; follows a b
 }
 

@@ -1,5 +1,8 @@
 package org.keelfs.cli.mirror;
 
+import org.slf4j.LoggerFactory;
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
@@ -154,7 +157,11 @@ public final class MirrorCommand {
                     throw new CliException(
                             ExitCode.IN_USE, "another process of this host runs this mirror");
                 }
-                var agent = new MirrorAgent(files);
+                // A failed round abandons its sessions, whose warnings would bury the line with the cause.
+if (LoggerFactory.getLogger("org.keelfs.client") instanceof Logger client && !client.isDebugEnabled()) {
+ client.setLevel(Level.ERROR);
+}
+var agent = new MirrorAgent(files);
                 // Otherwise both sites would keep its sessions, as those of an absent mount.
                 Runtime.getRuntime().addShutdownHook(new Thread(agent::cancel));
                 agent.run();

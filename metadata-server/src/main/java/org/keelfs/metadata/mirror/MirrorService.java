@@ -158,7 +158,7 @@ public record MirrorService(
 
     private CompletableFuture<?> onChanged(
             int volume, MirrorRequest request, MirrorState before, MirrorState now) {
-        if (MirrorRows.isBeingWritten(before) && before.getTurn() != now.getTurn()) {
+        if (before.getTurn() != now.getTurn()) {
             writers.evictAgents(volume);
         }
         if (request.hasCommit()) {

@@ -28,7 +28,7 @@ public record MirrorWriters(MetadataLog log, Sessions sessions, LeaseDriver leas
     /** Evicts all sessions of mirror processes. */
     public void evictAgents(int volume) {
         of(volume, true)
-                .forEach(each -> leases.evictNow(each.id(), "its turn at the copy is over"));
+                .forEach(each -> leases.evictNow(each.id(), "its turn in the mirror is over"));
     }
 
     /**
