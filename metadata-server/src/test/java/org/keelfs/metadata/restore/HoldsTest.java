@@ -13,6 +13,8 @@ import org.keelfs.metadata.transaction.CreateVolumeTransaction;
 import org.keelfs.metadata.transaction.RaiseFormatTransaction;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
+import org.keelfs.schema.Counter;
+import org.keelfs.schema.MetadataFormat;
 import org.keelfs.schema.SnapshotRow;
 import org.keelfs.schema.Tables;
 import org.keelfs.schema.XattrRow;
@@ -54,6 +56,19 @@ final class HoldsTest {
         assertEquals(
                 List.of(4L, 3L, 2L, 1L),
                 Holds.expired(Holds.state(tables), 1, Holds.UNCONFIRMED_MS + 1));
+    }
+
+    @Test
+    void holdsAndRestoresContinueWhenTheNumbersWrap() {
+        tables.putCounter(Counter.FORMAT, MetadataFormat.NEWEST);
+        backUp(1, true);
+        int _ = tables.snapshots().drawNumbers(1, InodeId.SLOT_MAX - 1);
+        assertEquals("", hold(2, true).getInexact());
+        var _ = JumpTransaction.withoutMark(tables).apply(tables);
+        assertEquals("", hold(3, true).getInexact());
+        assertEquals(
+                List.of(1, InodeId.SLOT_MAX + 2, InodeId.SLOT_MAX + 3 + 65_536),
+                tables.snapshots().of(1).stream().map(SnapshotRow::number).toList());
     }
 
     @Test
