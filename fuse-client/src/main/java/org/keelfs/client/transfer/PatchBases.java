@@ -37,7 +37,7 @@ record PatchBases(
      */
     void requireAll(Set<EntryPath> missing) {
         for (PatchBase base : bases.values()) {
-            if (!missing.contains(base.from()) && !fits(find(base), base.size(), base.mtimeNs())) {
+            if (!missing.contains(base.from()) && !mayFit(base)) {
                 throw new TransferException(
                         Errno.EPERM,
                         base.from()
@@ -46,10 +46,15 @@ record PatchBases(
         }
     }
 
-    private @Nullable Attributes find(PatchBase base) {
+    private boolean mayFit(PatchBase base) {
         try {
-            return (snapshot == null ? tree : snapshot).find(base.from());
+            Volume older = snapshot == null ? tree : snapshot;
+            return fits(older.find(base.from()), base.size(), base.mtimeNs());
         } catch (FsException e) {
+            // The import opens such a directory later, and checks the base again.
+            if (e.errno() == Errno.EACCES) {
+                return true;
+            }
             throw TransferReport.at(base.from(), e);
         }
     }
@@ -72,7 +77,7 @@ record PatchBases(
         }
         // The live file has been moved to its new path, and an interrupted import may have patched
         // it. Applying a patch to its own result changes nothing.
-        Attributes file = snapshot == null ? tree.find(patch.path()) : find(base);
+        Attributes file = snapshot == null ? tree.find(patch.path()) : snapshot.find(base.from());
         boolean isResult = snapshot == null && fits(file, patch.size(), patch.stat().mtimeNs());
         if (file == null || !(isResult || fits(file, base.size(), base.mtimeNs()))) {
             throw new FsException(

@@ -32,7 +32,8 @@ as() { setpriv --reuid $1 --regid $1 --clear-groups "${@:2}"; }
 refuses() { exits 1 "$@"; says 'Read-only file system'; }
 admin volume create $N --replicas 1; second volume create $N --replicas 1; attach $N a $D
 mkdir -m 700 a/d; echo one >a/d/file; chmod 600 a/d/file; chown -R 12:12 a/d; echo one >a/top
-second mirror invite $N >token; admin mirror add --token-file token --every 1s --rate 8M
+second mirror invite $N >token; chmod 600 token
+admin mirror add --token-file token --every 1s --rate 8M
 """;
 
     @TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS)
@@ -43,9 +44,9 @@ second mirror invite $N >token; admin mirror add --token-file token --every 1s -
 
     @BeforeAll
     void start() throws IOException {
-        Cluster.Builder site = HostScripts.withShortTerm().nodes(1).replicas(1);
+        Cluster.Builder site = HostScripts.withShortTerm().nodes(1).replicas(1).mounts(2);
         source = new HostScripts(site, directory);
-        second = site.start(directory.resolve("second"));
+        second = site.mounts(1).start(directory.resolve("second"));
     }
 
     @Test
@@ -96,7 +97,7 @@ second mirror promote $N
 # The live tree has the inode numbers of no snapshot.
 await '(($(stat -c %i a/top) >> 44 && $(stat -c %i sub/file) >> 44 && !($(stat -c %i b/top) >> 44)))'
 exits 1 cat <&7; says 'Stale file handle'
-refuses perl -e 'open(F, ">&=8"); syswrite(F, "x") or print("$!") and exit 1'
+refuses bash -c 'echo x >&8'
 refuses touch a/new; exec 7<&- 8<&-
 
 $KEELFS umount b; attach $N b $E

@@ -47,6 +47,7 @@ import org.keelfs.it.cluster.Tags;
 import org.keelfs.model.Caller;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
+import org.keelfs.namespace.InodeEdit;
 
 /**
  * Incremental streams with only the changed sectors of large files. An import into a whole volume
@@ -164,7 +165,11 @@ final class PatchTest {
         source.pack(image, 0);
         sendSmall("packed", "sparse", to);
         write("link", 0, 10);
+        source.files.setInodeFlags(ROOT, image, InodeEdit.IMMUTABLE);
         sendSmall("over", "packed", to);
+        source.clearFlags();
+        write("link", 10, 10);
+        sendSmall("mutable", "over", to);
     }
 
     /** The chunk maps have several pages, which begin at different chunks. */
@@ -288,7 +293,6 @@ final class PatchTest {
         };
     }
 
-    /** Only a caller without privileges is hindered by the mode of a live base. */
     @ParameterizedTest
     @ValueSource(strings = {"", "part"})
     void aChainOfInterruptedPatchesKeepsACopyEqual(String to) throws IOException {

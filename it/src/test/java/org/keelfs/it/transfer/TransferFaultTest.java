@@ -86,6 +86,18 @@ final class TransferFaultTest {
         done
         equal diary copy
         [ "$(cat copy/link) $(stat -c '%a %h' copy/moved/file) $(getfattr --only-values -n user.note copy/link)" = "text 755 2 secret" ]
+
+        her volume create parts --private --replicas 1 <<<her-password
+        mkdir mounted; trap 'umount -l $LOCAL/mounted || true; wait' EXIT
+        her mount diary mounted >mount.log 2>&1 & timeout 60 sh -c 'until mountpoint -q mounted; do sleep 0.1; done'
+        head -c 1M /dev/urandom >mounted/image; chmod 444 mounted/image; her snapshot create c --volume diary
+        chmod 644 mounted/image; echo more >>mounted/image; her snapshot create d --volume diary
+        her export c --since b --volume diary | her import --volume copy
+        her export c --volume diary | her import --volume parts --to part
+        her export d --since c --volume diary >patch; [ $(stat -c %s patch) -lt 30000 ]
+        her import patch --volume copy; her import patch --volume parts --to part
+        her get image whole --volume copy; her get part/image part --volume parts
+        cmp mounted/image whole; cmp mounted/image part
         """);
     }
 }
