@@ -106,6 +106,15 @@ failures() {
     rm a/damaged; follows a b
 }
 
+resumed() {
+    begin --rate 4M; mkdir a/d; attach b
+    for i in {1..24}; do head -c 1M /dev/urandom >"a/d/$i"; ln "a/d/$i" "a/d/link$i"; done
+    run_mirror; await '[ "$(find b -type f -size 1024k -printf "%i\n" | sort -u | wc -l)" -gt 12 ]'
+    kill -9 $mirror; wait $mirror || true; [ ! -e "$(base b)" ]
+    run_mirror; follows a b; await 'grep -q " sent in " mirror.log'
+    [ "$(sed -n 's/.*: \([0-9]*\)\.. MiB sent.*/\1/p' mirror.log)" -lt 20 ]
+}
+
 # Kills the mirror process and the servers of both sites while the source changes.
 kills() {
     begin; fill; run_mirror; attach b; follows a b

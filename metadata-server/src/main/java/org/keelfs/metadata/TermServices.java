@@ -57,7 +57,6 @@ import org.keelfs.metadata.restore.BackupHolds;
 import org.keelfs.metadata.restore.HeldSpace;
 import org.keelfs.metadata.restore.LogMarks;
 import org.keelfs.metadata.service.MetadataService;
-import org.keelfs.metadata.service.MirrorWriters;
 import org.keelfs.metadata.service.MountService;
 import org.keelfs.metadata.service.NeededNodesService;
 import org.keelfs.metadata.service.NodeService;
@@ -79,6 +78,7 @@ import org.keelfs.metadata.snapshot.SnapshotService;
 import org.keelfs.metadata.transaction.PutNodeTransaction;
 import org.keelfs.metadata.transaction.RaiseFormatTransaction;
 import org.keelfs.metadata.transaction.ReserveEpochsTransaction;
+import org.keelfs.metadata.users.MirrorSessions;
 import org.keelfs.metadata.users.Narrowings;
 import org.keelfs.metadata.users.UserService;
 import org.keelfs.metadata.volume.ReplicaCountService;
@@ -179,7 +179,7 @@ final class TermServices {
     private final SubmitService submits;
     private final LogMarks marks;
     private final BackupHolds holds;
-    private final Narrowings narrowings;
+
     private final RpcHandler handler;
 
     /** Builds the services from the database alone. Waits for some commits. */
@@ -228,10 +228,8 @@ final class TermServices {
         submits = new SubmitService(context, gate, leases, epochs, fencer, ends, disk, incarnation);
         recoverSessions();
         addFormatSwitch(around.group());
-        narrowings = new Narrowings(context, sessions, leases, devices::fenceAfter);
         var users = addUsers(settings, around.group(), credentials);
         marks = marks(settings, credentials, users);
-
         holds = addSnapshots(layouts, audit, around, settings.backups(), users);
         var status =
                 new ClusterStatus(context, nodes, table, census, healer, sessions, disk, holds);
@@ -286,6 +284,7 @@ final class TermServices {
                         certificates::recordNew,
                         certificates::refuseRevoked);
 
+        var narrowings = new Narrowings(context, sessions, leases, devices::fenceAfter);
         var users =
                 new UserService(
                         context,
@@ -314,9 +313,14 @@ final class TermServices {
                 new SnapshotScheduler(context, maker, deletions, audit, marks::hasHeardMost);
         var snapshots = new SnapshotService(context, maker, deletions, scheduler, readers);
         add(snapshots::addTo, deletions::tick, scheduler::tick);
-        var writers = new MirrorWriters(log, sessions, leases);
+        var mirrors = new MirrorSessions(log, sessions, leases);
         add(
-                new MirrorService(context, writers, narrowings, users::enforceLosses, snapshots)
+                new MirrorService(
+                                context,
+                                mirrors,
+                                users.narrowings(),
+                                users::enforceLosses,
+                                snapshots)
                         ::addTo);
         add(
                 new ChangeService(log, maker, submits.watches(), readers)::addTo,

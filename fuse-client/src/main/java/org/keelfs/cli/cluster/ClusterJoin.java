@@ -57,7 +57,7 @@ final class ClusterJoin implements Callable<Integer> {
      */
     private static final Duration CERTIFICATE_GRACE = Duration.ofMinutes(1);
 
-    @Mixin ClusterCommand.Options options = new ClusterCommand.Options();
+    @Mixin final ClusterCommand.Options options = new ClusterCommand.Options();
 
     @Parameters(
             arity = "0..1",

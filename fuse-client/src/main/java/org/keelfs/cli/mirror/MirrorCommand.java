@@ -1,6 +1,5 @@
 package org.keelfs.cli.mirror;
 
-import org.slf4j.LoggerFactory;
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import java.io.IOException;
@@ -22,6 +21,7 @@ import org.keelfs.report.MirrorReport;
 import org.keelfs.wire.proto.MirrorProto.MirrorReply;
 import org.keelfs.wire.proto.MirrorProto.MirrorRole;
 import org.keelfs.wire.proto.MirrorProto.MirrorWish;
+import org.slf4j.LoggerFactory;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
@@ -157,11 +157,13 @@ public final class MirrorCommand {
                     throw new CliException(
                             ExitCode.IN_USE, "another process of this host runs this mirror");
                 }
-                // A failed round abandons its sessions, whose warnings would bury the line with the cause.
-if (LoggerFactory.getLogger("org.keelfs.client") instanceof Logger client && !client.isDebugEnabled()) {
- client.setLevel(Level.ERROR);
-}
-var agent = new MirrorAgent(files);
+                // A failed round abandons its sessions, whose warnings would bury the line with the
+                // cause.
+                if (LoggerFactory.getLogger("org.keelfs.client") instanceof Logger client
+                        && !client.isDebugEnabled()) {
+                    client.setLevel(Level.ERROR);
+                }
+                var agent = new MirrorAgent(files);
                 // Otherwise both sites would keep its sessions, as those of an absent mount.
                 Runtime.getRuntime().addShutdownHook(new Thread(agent::cancel));
                 agent.run();

@@ -30,7 +30,6 @@ import org.keelfs.wire.proto.MirrorProto.MirrorRequest;
 import org.keelfs.wire.proto.MirrorProto.MirrorSettings;
 import org.keelfs.wire.proto.MirrorProto.MirrorState;
 import org.keelfs.wire.proto.SnapshotProto.ListSnapshotsReply;
-import org.keelfs.wire.proto.SnapshotProto.SnapshotReply;
 import org.keelfs.wire.proto.SnapshotProto.SnapshotValue;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -60,6 +59,11 @@ final class MirrorRounds implements AutoCloseable {
     private volatile @Nullable VolumeSession source;
     private volatile @Nullable VolumeSession copy;
     private volatile Supplier<String> activity = () -> "";
+
+    private String lastFailure = "";
+
+    /** A stream has failed twice in the same way, so the cause may be in its snapshot. */
+    private boolean isStuck;
 
     MirrorRounds(SiteTurn from, SiteTurn to) {
         this.from = from;
@@ -115,17 +119,19 @@ final class MirrorRounds implements AutoCloseable {
                             + ", so it may be older than the copy, which stays as it is");
             settle(step);
         }
-        deleteOthers(all, base);
+        String begun = base.isEmpty() && !isStuck ? findBegun(all) : null;
+        deleteOthers(all, Objects.requireNonNullElse(begun, base));
         long nowMs = System.currentTimeMillis();
-        step.setCurrentMs(nowMs);
+        String name =
+                Objects.requireNonNullElse(
+                        begun,
+                        MirrorReport.SNAPSHOT_PREFIX + TIME.format(Instant.ofEpochMilli(nowMs)));
+        step.setCurrentMs(
+                TIME.parse(name.substring(MirrorReport.SNAPSHOT_PREFIX.length()), Instant::from)
+                        .toEpochMilli());
         if (always || base.isEmpty() || hasChanges(source(), base)) {
-            String name = MirrorReport.SNAPSHOT_PREFIX + TIME.format(Instant.ofEpochMilli(nowMs));
-            SnapshotReply taken = snapshots.create(name);
+            String unsynced = begun == null ? snapshots.create(name).getMessage() : "";
             send(name, base, state.getSettings());
-            PackRuleSet rules = PackRuleSet.read(source());
-            if (!rules.equals(PackRuleSet.read(copy()))) {
-                rules.write(copy());
-            }
             var _ = copy().snapshots().create(name);
             step.setName(name);
             LOG.info(
@@ -134,7 +140,7 @@ final class MirrorRounds implements AutoCloseable {
                     name,
                     Units.bytes(stream.sentBytes()),
                     System.currentTimeMillis() - nowMs,
-                    taken.getMessage());
+                    unsynced);
         }
         MirrorPolicy policy =
                 MirrorSite.ask(
@@ -149,10 +155,36 @@ final class MirrorRounds implements AutoCloseable {
         deleteOthers(all, step.getName());
     }
 
+    private @Nullable String findBegun(ListSnapshotsReply all) throws IOException {
+        for (SnapshotValue each : own(all)) {
+            if (MirrorStream.hasBegun(source(), copy(), each.getName())) {
+                return each.getName();
+            }
+        }
+        return null;
+    }
+
+    private static List<SnapshotValue> own(ListSnapshotsReply all) {
+        return all.getSnapshotsList().stream()
+                .filter(
+                        each ->
+                                each.getName().startsWith(MirrorReport.SNAPSHOT_PREFIX)
+                                        && !each.getDeleting())
+                .toList();
+    }
+
     private void send(String name, String base, MirrorSettings settings) throws IOException {
         activity = () -> "sending, " + Units.bytes(stream.sentBytes()) + " so far";
         try {
             stream.send(source(), copy(), name, base, settings);
+            PackRuleSet rules = PackRuleSet.read(source());
+            if (!rules.equals(PackRuleSet.read(copy()))) {
+                rules.write(copy());
+            }
+        } catch (RuntimeException e) {
+            isStuck = MirrorAgent.describe(e).equals(lastFailure);
+            lastFailure = MirrorAgent.describe(e);
+            throw e;
         } finally {
             activity = () -> "";
         }
@@ -163,10 +195,8 @@ final class MirrorRounds implements AutoCloseable {
     }
 
     private void deleteOthers(ListSnapshotsReply all, String base) throws IOException {
-        for (SnapshotValue each : all.getSnapshotsList()) {
-            if (each.getName().startsWith(MirrorReport.SNAPSHOT_PREFIX)
-                    && !each.getDeleting()
-                    && !each.getName().equals(base)) {
+        for (SnapshotValue each : own(all)) {
+            if (!each.getName().equals(base)) {
                 source().snapshots().delete(each);
             }
         }

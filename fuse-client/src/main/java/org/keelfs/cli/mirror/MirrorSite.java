@@ -16,6 +16,7 @@ import org.keelfs.client.mount.ClientKind;
 import org.keelfs.client.mount.ClientStack;
 import org.keelfs.client.mount.MountConfig;
 import org.keelfs.client.volume.Volume;
+import org.keelfs.join.CertificateRenewer;
 import org.keelfs.model.Caller;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.pki.CertificateAuthority;
@@ -25,7 +26,8 @@ import org.keelfs.wire.proto.MirrorProto.MirrorRequest;
 import org.keelfs.wire.proto.MirrorProto.MirrorState;
 
 /** One site of a mirror, as a mirror process reaches it. Thread-safe. */
-record MirrorSite(InstallPaths paths, VolumeConnection connection, String name)
+record MirrorSite(
+        InstallPaths paths, VolumeConnection connection, String name, CertificateRenewer renewer)
         implements AutoCloseable {
     /** A mirror copies all owners, whoever runs it. */
     static final Call ROOT =
@@ -33,17 +35,21 @@ record MirrorSite(InstallPaths paths, VolumeConnection connection, String name)
 
     static MirrorSite connect(InstallPaths paths) throws IOException {
         MountConfig config = settings(paths).conclude();
-        var server =
-                new AdminConnection(
-                        new AdminConfig(
-                                config.metadataHost(),
-                                config.metadataPort(),
-                                config.ca(),
-                                config.cert(),
-                                config.key()));
+        var files =
+                new AdminConfig(
+                        config.metadataHost(),
+                        config.metadataPort(),
+                        config.ca(),
+                        config.cert(),
+                        config.key());
+        var server = new AdminConnection(files);
         String cluster = CertificateAuthority.clusterOf(TlsIdentity.readCertificate(config.ca()));
         String name = (cluster.isEmpty() ? config.metadataHost() : cluster) + "/" + config.volume();
-        return new MirrorSite(paths, new VolumeConnection(server, config.volume()), name);
+        return new MirrorSite(
+                paths,
+                new VolumeConnection(server, config.volume()),
+                name,
+                server.keepCertificate(files));
     }
 
     private static ClientSettings settings(InstallPaths paths) {
@@ -94,6 +100,7 @@ record MirrorSite(InstallPaths paths, VolumeConnection connection, String name)
 
     @Override
     public void close() {
+        renewer.close();
         connection.close();
     }
 }

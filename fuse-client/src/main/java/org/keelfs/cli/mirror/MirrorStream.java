@@ -27,7 +27,6 @@ import org.keelfs.client.transfer.TransferException;
 import org.keelfs.client.transfer.TransferReport;
 import org.keelfs.client.transfer.TreeImport;
 import org.keelfs.client.volume.Volume;
-import org.keelfs.model.InodeId;
 import org.keelfs.wire.proto.MirrorProto.MirrorSettings;
 
 /**
@@ -42,6 +41,24 @@ final class MirrorStream {
     /** The bytes of the current or last stream. */
     long sentBytes() {
         return sentBytes.get();
+    }
+
+    private static SnapshotExport exportOf(
+            VolumeSession source, String name, Consumer<String> warnings) {
+        return new SnapshotExport(
+                source.fileSystem(),
+                MirrorSite.ROOT,
+                name,
+                new TransferReport(warnings, ProgressLine.HIDDEN),
+                Executors::newVirtualThreadPerTaskExecutor);
+    }
+
+    /**
+     * Whether the copy has a part of this snapshot of the source, from a first round that was
+     * interrupted.
+     */
+    static boolean hasBegun(VolumeSession source, VolumeSession copy, String name) {
+        return importInto(copy, _ -> {}).isAmid(exportOf(source, name, _ -> {}).idOf(name));
     }
 
     static TreeImport importInto(VolumeSession copy, Consumer<String> warnings) {
@@ -72,19 +89,14 @@ final class MirrorStream {
             throws IOException {
         var unsent = new AtomicReference<@Nullable String>();
         var unwritten = new AtomicReference<@Nullable String>();
-        var export =
-                new SnapshotExport(
-                                source.fileSystem(),
-                                MirrorSite.ROOT,
-                                name,
-                                new TransferReport(unsent::set, ProgressLine.HIDDEN),
-                                Executors::newVirtualThreadPerTaskExecutor)
-                        .excluding(MirrorRounds.excluded(settings));
-        Set<ImportOption> options = Set.of(ImportOption.ROLLBACK);
+        SnapshotExport export =
+                exportOf(source, name, unsent::set).excluding(MirrorRounds.excluded(settings));
+        TreeImport tree = importInto(copy, _ -> {});
+        boolean resumes = base.isEmpty() && tree.isAmid(export.idOf(name));
         if (!base.isEmpty()) {
-            importInto(copy, _ -> {}).resetTo(export.idOf(base), base);
-        } else if (new Volume(copy.fileSystem(), MirrorSite.ROOT).list(InodeId.ROOT).hasNext()) {
-            options = Set.of(ImportOption.DELETE, ImportOption.FORCE);
+            tree.resetTo(export.idOf(base), base);
+        } else if (!resumes) {
+            tree.clear();
         }
         Pipe pipe = Pipe.open();
         var exported = new CompletableFuture<Boolean>();
@@ -96,7 +108,11 @@ final class MirrorStream {
                                     settings.getBytesPerSecond())) {
                         try {
                             if (base.isEmpty()) {
-                                export.writeTo(out);
+                                export.writeRestTo(
+                                        out,
+                                        resumes
+                                                ? new Volume(copy.fileSystem(), MirrorSite.ROOT)
+                                                : null);
                             } else {
                                 export.writeChangesTo(
                                         out, base, source.snapshots(), source.chunkMaps());
@@ -115,7 +131,7 @@ final class MirrorStream {
         Thread exporter = Thread.ofPlatform().daemon().name("keelfs-export").start(exporting);
         try (InputStream in = Channels.newInputStream(pipe.source())) {
             try {
-                importInto(copy, unwritten::set).fromStream(in, options);
+                importInto(copy, unwritten::set).fromStream(in, Set.of(ImportOption.ROLLBACK));
                 var _ = in.transferTo(OutputStream.nullOutputStream());
             } catch (IOException | RuntimeException e) {
                 // An export that has left a file out ends just after its stream.
@@ -128,7 +144,7 @@ final class MirrorStream {
         } finally {
             exporter.interrupt();
         }
-        importInto(copy, _ -> {}).forget();
+        tree.forget();
     }
 
     /** Throws the failure of the export, if it has one within a second. */

@@ -15,6 +15,7 @@ import org.keelfs.cli.host.ConfigFiles;
 import org.keelfs.cli.host.LoginFiles;
 import org.keelfs.config.TlsFiles;
 import org.keelfs.crypto.OneTimeSecret;
+import org.keelfs.join.CertificateRenewer;
 import org.keelfs.report.QuotaReport;
 import org.keelfs.report.UsersReport;
 import org.keelfs.rpc.LeaderFinder;
@@ -126,6 +127,16 @@ public final class AdminConnection implements AutoCloseable {
         return new AdminConnection(
                 new AdminConfig(
                         server.host(), server.port(), login.ca(), login.cert(), login.key()));
+    }
+
+    /** Renews the certificate in these files when it is due, until the result is closed. */
+    public CertificateRenewer keepCertificate(AdminConfig config) {
+        return new CertificateRenewer(
+                () -> identity(config),
+                config.cert(),
+                CertificateRenewer.over(server),
+                transport,
+                Thread::startVirtualThread);
     }
 
     public StatusReply status() throws InterruptedException {

@@ -117,7 +117,11 @@ public final class MetadataSession implements AutoCloseable {
                 new FreezableCaller(
                         connect.apply(
                                 new ServerRequests(
-                                        listener, news, this::isCurrent, this::renew, blocking)));
+                                        listener,
+                                        news,
+                                        this::isCurrent,
+                                        () -> renewOrReopen(current()),
+                                        blocking)));
         this.opener = new SessionOpener(config, deadlines, listener, rpc, pauses::pauseLongest);
     }
 

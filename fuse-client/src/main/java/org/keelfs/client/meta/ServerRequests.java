@@ -2,6 +2,7 @@ package org.keelfs.client.meta;
 
 import java.util.concurrent.Executor;
 import java.util.function.LongPredicate;
+import org.keelfs.base.FsException;
 import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcHandler;
 import org.keelfs.rpc.RpcRequest;
@@ -19,7 +20,7 @@ import org.keelfs.wire.proto.SnapshotProto.SyncMountRequest;
  * acknowledged and ignored. Runs on an event loop, and never blocks.
  *
  * @param isCurrent whether a session id is that of the mount's current session
- * @param renew renews the session, and waits for that
+ * @param renew renews the session and waits for that, or throws
  * @param blocking runs tasks that wait, each on a thread of its own
  */
 record ServerRequests(
@@ -43,8 +44,12 @@ record ServerRequests(
                 && request.decode(SyncMountRequest.parser()).getNarrows()) {
             blocking.execute(
                     () -> {
-                        renew.run(); // The reply has the new permissions.
-                        listener.onSnapshotStep(request);
+                        try {
+                            renew.run(); // The reply has the new permissions.
+                            listener.onSnapshotStep(request);
+                        } catch (FsException e) {
+                            request.fail(RpcStatus.BUSY, String.valueOf(e.getMessage()));
+                        }
                     });
         } else if (method == Rpcs.SYNC_MOUNT || method == Rpcs.YIELD) {
             listener.onSnapshotStep(request);

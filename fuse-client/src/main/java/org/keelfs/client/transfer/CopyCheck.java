@@ -66,12 +66,7 @@ public record CopyCheck(Volume source, Volume copy, List<EntryPath> excluded) {
             return "is missing in the copy";
         }
         boolean hasSameLinks = one.linkCount() == other.linkCount() || !excluded.isEmpty();
-        if (!FileComparison.hasSamePermissions(one, other)
-                || one.mtimeNs() != other.mtimeNs()
-                || one.rdev() != other.rdev()
-                || FileFlags.of(one) != FileFlags.of(other)
-                || !hasSameLinks
-                || !xattrs(source, one).equals(xattrs(copy, other))) {
+        if (!hasSameLinks || !hasSameAttributes(one, other)) {
             return "has other attributes in the copy";
         }
         boolean hasSameContents =
@@ -84,6 +79,26 @@ public record CopyCheck(Volume source, Volume copy, List<EntryPath> excluded) {
                     default -> true;
                 };
         return hasSameContents ? null : "has other contents in the copy";
+    }
+
+    /**
+     * Whether an import of this source has completed a regular file. It sets the attributes last,
+     * and a size never covers data that is not stored.
+     */
+    boolean isComplete(EntryPath path, Attributes file) {
+        return file.isRegular()
+                && copy.find(path) instanceof Attributes other
+                && other.isRegular()
+                && other.size() == file.size()
+                && hasSameAttributes(file, other);
+    }
+
+    private boolean hasSameAttributes(Attributes one, Attributes other) {
+        return FileComparison.hasSamePermissions(one, other)
+                && one.mtimeNs() == other.mtimeNs()
+                && one.rdev() == other.rdev()
+                && FileFlags.of(one) == FileFlags.of(other)
+                && xattrs(source, one).equals(xattrs(copy, other));
     }
 
     private static Map<Name, ByteBuffer> xattrs(Volume tree, Attributes file) {

@@ -325,6 +325,11 @@ final class Mirror {
         return Baselines.isSnapshot(baseline) ? baselines.treeIn(baseline) : null;
     }
 
+    /** Whether all entries come from an unfinished import of this whole snapshot. */
+    boolean isAmid(String snapshot) {
+        return state().equals(IN + snapshot);
+    }
+
     boolean isAt(String snapshot) {
         return state().equals(DONE + snapshot);
     }

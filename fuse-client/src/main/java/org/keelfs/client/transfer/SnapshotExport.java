@@ -98,7 +98,19 @@ public final class SnapshotExport {
 
     /** Writes the whole snapshot. */
     public void writeTo(OutputStream out) throws IOException {
-        write(out, ExportHeader.lines(idOf(name), null, List.of(), List.of()), this::walk);
+        writeRestTo(out, null);
+    }
+
+    /**
+     * Writes the snapshot without the files that an unfinished import of it has completed.
+     *
+     * @param copy the tree of that import, or null to write everything
+     */
+    public void writeRestTo(OutputStream out, @Nullable Volume copy) throws IOException {
+        write(
+                out,
+                ExportHeader.lines(idOf(name), null, List.of(), List.of()),
+                writer -> walk(writer, copy));
     }
 
     /**
@@ -202,7 +214,7 @@ public final class SnapshotExport {
         report.requireComplete();
     }
 
-    private void walk(ExportWriter writer) throws IOException {
+    private void walk(ExportWriter writer, @Nullable Volume copy) throws IOException {
         var firstPaths = new HashMap<InodeId, EntryPath>();
         TreeWalk walk = tree.walk(tree.attributes(tree.top()), report::onFailure);
         while (walk.next() instanceof TreeWalk.Visit(EntryPath path, Attributes file)) {
@@ -212,13 +224,15 @@ public final class SnapshotExport {
                 }
                 continue;
             }
-            writer.add(
-                    path,
-                    file,
+            EntryPath first =
                     file.isDirectory() || file.linkCount() < 2
                             ? null
-                            : firstPaths.putIfAbsent(file.inode(), path),
-                    () -> null);
+                            : firstPaths.putIfAbsent(file.inode(), path);
+            if (copy == null
+                    || first != null
+                    || !new CopyCheck(tree, copy, List.of()).isComplete(path, file)) {
+                writer.add(path, file, first, () -> null);
+            }
         }
     }
 }

@@ -76,6 +76,18 @@ public final class TreeImport {
         mirror(target(), Set.of(ImportOption.ROLLBACK)).resetTo(id, ownName);
     }
 
+    /** Whether all entries come from an unfinished import of the whole snapshot with this id. */
+    public boolean isAmid(String id) {
+        return mirror(target(), Set.of()).isAmid(id);
+    }
+
+    /** Removes all entries. */
+    public void clear() {
+        forget();
+        new Pruner(target(), report).prune(Set.of(), true);
+        report.requireComplete();
+    }
+
     /** Removes the mark and the snapshots that imports have left. */
     public void forget() {
         mirror(target(), Set.of()).forget();

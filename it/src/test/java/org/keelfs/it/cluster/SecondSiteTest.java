@@ -43,7 +43,7 @@ final class SecondSiteTest {
     }
 
     private Shell.Result put(int host, String text) {
-        return hosts.shell(host, "echo " + text + " >f; keelfs put f file --force");
+        return hosts.shell(host, "echo " + text + " >f; keelfs put f file");
     }
 
     private void awaitStatus(int host, String text) {

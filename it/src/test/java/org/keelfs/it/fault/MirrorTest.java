@@ -55,6 +55,11 @@ final class MirrorTest {
     }
 
     @Test
+    void theFirstCopyContinuesAfterAKill() {
+        run("resumed");
+    }
+
+    @Test
     void eachFailureIsOneLineAndTheCopyStaysWhole() {
         run("failures");
     }

@@ -10,11 +10,11 @@ import org.keelfs.base.Futures;
 import org.keelfs.metadata.log.CallReplies;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
-import org.keelfs.metadata.service.MirrorWriters;
 import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.metadata.snapshot.SnapshotService;
 import org.keelfs.metadata.users.Accounts;
 import org.keelfs.metadata.users.MirrorRows;
+import org.keelfs.metadata.users.MirrorSessions;
 import org.keelfs.metadata.users.Narrowings;
 import org.keelfs.report.MirrorReport;
 import org.keelfs.rpc.RpcException;
@@ -43,7 +43,7 @@ import org.slf4j.LoggerFactory;
  */
 public record MirrorService(
         ServiceContext context,
-        MirrorWriters writers,
+        MirrorSessions sessions,
         Narrowings narrowings,
         Supplier<CompletableFuture<?>> enforce,
         SnapshotService snapshots) {
@@ -123,10 +123,10 @@ public record MirrorService(
      */
     private CompletableFuture<MirrorState> afterWriters(
             int volume, Supplier<CompletableFuture<MirrorState>> step) {
-        List<Session> asked = writers.others(volume);
+        List<Session> asked = sessions.others(volume);
         for (Session writer : asked) {
             FsException.require(
-                    !writers.leases().table().isSuspended(writer.id()),
+                    !sessions.leases().table().isSuspended(writer.id()),
                     Errno.EBUSY,
                     writer.description()
                             + " is suspended, and may have changes: wait for it, or see keelfs session evict");
@@ -142,12 +142,14 @@ public record MirrorService(
                                                 .map(
                                                         each ->
                                                                 narrowings.announce(
-                                                                        each, MirrorRows.READS_ALL))
+                                                                        each,
+                                                                        MirrorRows.readOnly(
+                                                                                each.privileges())))
                                                 .toList()),
                         context.executor())
                 .thenComposeAsync(
                         _ -> {
-                            if (!Set.copyOf(asked).containsAll(writers.others(volume))) {
+                            if (!Set.copyOf(asked).containsAll(sessions.others(volume))) {
                                 throw new RpcException(
                                         RpcStatus.BUSY, "the volume is being mounted");
                             }
@@ -159,11 +161,14 @@ public record MirrorService(
     private CompletableFuture<?> onChanged(
             int volume, MirrorRequest request, MirrorState before, MirrorState now) {
         if (before.getTurn() != now.getTurn()) {
-            writers.evictAgents(volume);
+            sessions.evictAgents(volume);
         }
         if (request.hasCommit()) {
             // The live tree is complete until the reply.
-            return prune(volume)
+            return (before.getBase().equals(now.getBase())
+                            ? CompletableFuture.completedFuture(true)
+                            : tellReaders(volume))
+                    .thenComposeAsync(_ -> prune(volume), context.executor())
                     .thenComposeAsync(
                             _ -> snapshots.scheduler().onCopyComplete(volume), context.executor());
         }
@@ -186,10 +191,16 @@ public record MirrorService(
                                 == null;
         return CompletableFuture.allOf(
                 enforce.get(),
+                tellReaders(volume),
                 request.hasRemove() ? prune(volume) : CompletableFuture.completedFuture(true),
                 beginsSchedule
                         ? beginSchedule(volume, keep)
                         : CompletableFuture.completedFuture(true));
+    }
+
+    /** Makes mounts renew their sessions, and so learn which tree to show. */
+    private CompletableFuture<?> tellReaders(int volume) {
+        return Futures.all(sessions.readers(volume).stream().map(narrowings::askToSync).toList());
     }
 
     private CompletableFuture<?> beginSchedule(int volume, String keep) {

@@ -29,6 +29,7 @@ import org.keelfs.metadata.transaction.OpenSessionTransaction;
 import org.keelfs.metadata.users.Accounts;
 import org.keelfs.metadata.users.Members;
 import org.keelfs.metadata.users.MirrorRows;
+import org.keelfs.metadata.users.MirrorSessions;
 import org.keelfs.metadata.users.OpenWithPrivilegesTransaction;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.NodeId;
@@ -97,7 +98,7 @@ public final class SessionService {
     private final ServerDisk disk;
     private final NodeTable nodes;
     private final long incarnation;
-    private final MirrorWriters mirrors;
+    private final MirrorSessions mirrors;
 
     /**
      * The parameters that a mount receives when it opens a session. Times are in milliseconds.
@@ -126,7 +127,7 @@ public final class SessionService {
         this.layouts = layouts;
         this.disk = disk;
         this.incarnation = terms.incarnation();
-        this.mirrors = new MirrorWriters(log, sessions, leases);
+        this.mirrors = new MirrorSessions(log, sessions, leases);
     }
 
     void open(RpcRequest rpc, OpenSessionRequest request) {

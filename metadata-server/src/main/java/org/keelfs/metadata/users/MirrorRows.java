@@ -33,10 +33,6 @@ public final class MirrorRows {
 
     private static final IdRanges ALL_IDS = new IdRanges(List.of(new IdRanges.Range(0, -1)));
 
-    /** The most that an ordinary session may do in a volume that is read-only. */
-    public static final SessionPrivileges READS_ALL =
-            new SessionPrivileges(VolumeRole.READER, ALL_IDS, ALL_IDS, null);
-
     private MirrorRows() {}
 
     /** The state of a volume's mirror. Without a mirror, all its fields are zero. */
@@ -95,7 +91,13 @@ public final class MirrorRows {
             return isAgent(state, account) ? otherwise : null;
         }
         boolean isReadOnly = isBeingWritten(state) || state.getRole() == MirrorRole.MIRROR_FROZEN;
-        return isReadOnly ? otherwise.intersect(READS_ALL) : otherwise;
+        return isReadOnly ? readOnly(otherwise) : otherwise;
+    }
+
+    /** What is left of these permissions in a volume that is read-only. */
+    public static SessionPrivileges readOnly(SessionPrivileges granted) {
+        return granted.intersect(
+                new SessionPrivileges(VolumeRole.READER, ALL_IDS, ALL_IDS, granted.personGid()));
     }
 
     /** The root that readers of a volume see instead of the live one, or 0. */

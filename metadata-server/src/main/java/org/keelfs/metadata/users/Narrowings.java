@@ -100,7 +100,7 @@ public final class Narrowings {
     }
 
     /** Completes with whether the mount follows, now or when it next renews its session. */
-    private CompletableFuture<Boolean> askToSync(Session session) {
+    public CompletableFuture<Boolean> askToSync(Session session) {
         boolean comesBack = leases.table().isResumable(session.id());
         return sync(session)
                 .thenApply(reply -> reply == null ? comesBack : reply.getNarrowed())

@@ -127,6 +127,10 @@ public final class UserService {
         return enforceLosses(ChangePeopleRequest.getDefaultInstance());
     }
 
+    public Narrowings narrowings() {
+        return narrowings;
+    }
+
     /** A node has brought back revocations that the tables had lost. */
     public void onRestoredRevocations() {
         issuing.refuseRevoked().run();

@@ -1,28 +1,33 @@
-package org.keelfs.metadata.service;
+package org.keelfs.metadata.users;
 
 import com.google.protobuf.ByteString;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
-import org.keelfs.metadata.users.MirrorRows;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.proto.MirrorProto.MirrorState;
 
 /**
- * Finds the sessions that may write a mirrored volume, and keeps a copy to one writer. Confined to
- * the service's executor.
+ * Finds the sessions of a mirrored volume, and keeps a copy to one writer. Confined to the
+ * service's executor.
  */
-public record MirrorWriters(MetadataLog log, Sessions sessions, LeaseDriver leases) {
+public record MirrorSessions(MetadataLog log, Sessions sessions, LeaseDriver leases) {
     /** The sessions that may write, except those of mirror processes. */
     public List<Session> others(int volume) {
         return of(volume, false);
+    }
+
+    /** The sessions that can only read. */
+    public List<Session> readers(int volume) {
+        return open(volume).filter(each -> each.privileges().role() == VolumeRole.READER).toList();
     }
 
     /** Evicts all sessions of mirror processes. */
@@ -54,10 +59,14 @@ public record MirrorWriters(MetadataLog log, Sessions sessions, LeaseDriver leas
                 && state.getTurn() == turn;
     }
 
+    private Stream<Session> open(int volume) {
+        return sessions.all().stream()
+                .filter(each -> each.volume() == volume && leases.isOpen(each.id()));
+    }
+
     private List<Session> of(int volume, boolean areAgents) {
         Set<ByteString> agents = log.read(tables -> MirrorRows.agents(tables, volume));
-        return sessions.all().stream()
-                .filter(each -> each.volume() == volume && leases.isOpen(each.id()))
+        return open(volume)
                 .filter(each -> each.privileges().role() != VolumeRole.READER)
                 .filter(each -> agents.contains(each.subject()) == areAgents)
                 .toList();
