@@ -45,6 +45,11 @@ guarded() {
     mkdir a/scratch; echo secret >a/scratch/x; touch a/after; await '[ -e "$(base b)/after" ]'
     [ ! -e "$(base b)/scratch/x" ]
     second mirror verify "$N"
+    truncate -s 1T a/holes; echo end >>a/holes; await '[ -s b/holes ]'
+    # Rounds neither wait for a verification nor take its snapshot, and the copy is never missing.
+    second mirror verify "$N" >verified & local verifier=$!
+    while [ ! -s verified ] && kill -0 $verifier; do date +%N >a/clock; is "$(<b/e/file)" one; sleep 0.05; done
+    wait $verifier; rm a/holes; await '[ ! -e b/holes ]'
     # An idle round takes no snapshot.
     local idle; idle=$(base a); sleep 3; is "$(base a)" "$idle"
 }

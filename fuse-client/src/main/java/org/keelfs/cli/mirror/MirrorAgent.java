@@ -47,6 +47,23 @@ final class MirrorAgent {
         boolean is(MirrorRole role) {
             return state.getRole() == role;
         }
+
+        /** Ends the site's wish, if it has one. An empty text means success. */
+        void answer(String failure) {
+            if (state.getWish() == MirrorWish.WISH_NONE) {
+                return;
+            }
+            var verdict =
+                    MirrorRequest.Verdict.newBuilder()
+                            .setTurn(state.getTurn())
+                            .setWish(state.getWish())
+                            .setFailure(shortened(failure));
+            try {
+                site.ask(request -> request.setAnswer(verdict));
+            } catch (FsException | RpcException e) {
+                LOG.debug("The wish stays, and is carried out again", e);
+            }
+        }
     }
 
     private final MirrorFiles files;
@@ -83,9 +100,10 @@ final class MirrorAgent {
     /** Returns false if the mirror no longer exists. */
     private boolean step(MirrorSite here, MirrorSite there) {
         MirrorSite asked = here;
+        SeenSite home = null;
         try {
             MirrorState known = MirrorSite.read(here.connection()).getState();
-            SeenSite home = report(here, known, there);
+            home = report(here, known, there);
             if (home.state.getRunner() != runner) {
                 stopWork();
                 meet("another process runs this mirror, or a promotion is unfinished");
@@ -101,6 +119,9 @@ final class MirrorAgent {
                 return false;
             }
             meet(asked.name() + (isGone ? " has no mirror any more" : ": " + describe(e)));
+            if (home != null) {
+                home.answer(obstacle);
+            }
         }
         return true;
     }
@@ -150,6 +171,11 @@ final class MirrorAgent {
         if (rounds instanceof MirrorRounds work && !work.isFor(source.turn(), copy.turn())) {
             stopWork();
         }
+        if (rounds instanceof MirrorRounds work
+                && home.state.getWish() != MirrorWish.WISH_VERIFY
+                && away.state.getWish() != MirrorWish.WISH_VERIFY) {
+            work.endVerification();
+        }
         if (away.state.getRunner() != runner) {
             return away.is(MirrorRole.MIRROR_RESTORING)
                     ? ""
@@ -172,7 +198,7 @@ final class MirrorAgent {
         } else if (copy.is(MirrorRole.MIRROR_COPY)) {
             beginWork(source, copy);
         }
-        return "";
+        return copy.is(MirrorRole.MIRROR_REHEARSAL) ? "no round runs during the rehearsal" : "";
     }
 
     /** A former source becomes the copy by itself only if that discards nothing. */
@@ -193,50 +219,36 @@ final class MirrorAgent {
                 + " has changes that it never sent, and waits for `keelfs mirror demote`";
     }
 
-    private void beginWork(SeenSite source, SeenSite copy) {
+    private void beginWork(SeenSite source, SeenSite copy) throws IOException {
         MirrorRounds work = rounds;
         if (work == null) {
             work = new MirrorRounds(source.turn(), copy.turn());
             rounds = work;
             dueNs = System.nanoTime();
         }
-        SeenSite wisher = copy.state.getWish() == MirrorWish.WISH_NONE ? source : copy;
-        switch (wisher.state.getWish()) {
-            case WISH_PROMOTE -> start(work, MirrorRounds::handOver, wisher);
-            case WISH_VERIFY -> start(work, MirrorRounds::verify, wisher);
-            default -> {
-                if (System.nanoTime() - dueNs >= 0) {
-                    dueNs = System.nanoTime() + source.state.getSettings().getEveryMs() * 1_000_000;
-                    start(work, each -> each.round(false), wisher);
-                }
-            }
+        MirrorRounds current = work;
+        if (copy.state.getWish() == MirrorWish.WISH_PROMOTE) {
+            start(
+                    () -> {
+                        String outcome = attempt(current, MirrorRounds::handOver);
+                        if (!outcome.isEmpty()) {
+                            copy.answer(outcome);
+                        }
+                    });
+            return;
+        }
+        // No round is running, so the base stays until the next one knows that it is held.
+        SeenSite wisher = copy.state.getWish() == MirrorWish.WISH_VERIFY ? copy : source;
+        if (wisher.state.getWish() == MirrorWish.WISH_VERIFY) {
+            work.beginVerification(wisher::answer);
+        }
+        if (System.nanoTime() - dueNs >= 0) {
+            dueNs = System.nanoTime() + source.state.getSettings().getEveryMs() * 1_000_000;
+            start(() -> failure = attempt(current, each -> each.round(false)));
         }
     }
 
-    /**
-     * @param wisher the site that gets the outcome, if it has a wish
-     */
-    private void start(MirrorRounds work, LongStep step, SeenSite wisher) {
-        MirrorWish wish = wisher.state.getWish();
-        Runnable task =
-                () -> {
-                    String outcome = attempt(work, step);
-                    if (wish == MirrorWish.WISH_NONE) {
-                        failure = outcome;
-                    } else if (wish == MirrorWish.WISH_VERIFY || !outcome.isEmpty()) {
-                        var verdict =
-                                MirrorRequest.Verdict.newBuilder()
-                                        .setTurn(wisher.state.getTurn())
-                                        .setWish(wish)
-                                        .setFailure(shortened(outcome));
-                        var _ =
-                                attempt(
-                                        work,
-                                        _ ->
-                                                wisher.site.ask(
-                                                        request -> request.setAnswer(verdict)));
-                    }
-                };
+    private void start(Runnable task) {
         worker = Thread.ofPlatform().daemon().name("keelfs-mirror").start(task);
     }
 

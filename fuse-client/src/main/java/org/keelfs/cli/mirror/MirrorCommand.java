@@ -42,6 +42,9 @@ import picocli.CommandLine.Parameters;
             MirrorCommand.RunMirror.class
         })
 public final class MirrorCommand {
+    /** How long a command may take to withdraw its wish after Ctrl-C. */
+    private static final Duration CANCELLING = Duration.ofSeconds(5);
+
     /** The cluster and the volume of a command. */
     static final class MirrorOptions {
         @Mixin final AdminOptions admin = new AdminOptions();
@@ -60,32 +63,35 @@ public final class MirrorCommand {
     }
 
     /** Asks the mirror process for a step, and waits. Throws if the step fails. */
-    static MirrorReply wish(VolumeConnection site, MirrorWish wish, String ifSilent) {
+    static void wish(VolumeConnection site, MirrorWish wish, String ifSilent) {
         MirrorReply now = MirrorSite.read(site);
         if (now.getStatus().getSilentMs() == 0
                 || now.getState().getRole() == MirrorRole.MIRROR_NONE) {
-            now = MirrorSite.ask(site, request -> request.setWish(wish));
             try (var _ =
                     new InterruptNotice(
-                            "the mirror process goes on; see keelfs mirror status",
-                            Duration.ZERO)) {
-                while (now.getState().getWish() == wish && now.getStatus().getSilentMs() == 0) {
+                            "it is given up, unless it has just ended; see keelfs mirror status",
+                            CANCELLING)) {
+                now = MirrorSite.ask(site, request -> request.setWish(wish));
+                while (now.getState().getWish() == wish) {
                     Poll.pause(Poll.INTERVAL);
-                    now = MirrorSite.read(site);
+                    now =
+                            InterruptNotice.isEnding() || now.getStatus().getSilentMs() != 0
+                                    ? MirrorSite.ask(
+                                            site, request -> request.setWish(MirrorWish.WISH_NONE))
+                                    : MirrorSite.read(site);
                 }
+            }
+            if (now.getState().getGranted() == wish) {
+                return;
             }
         }
         if (now.getStatus().getSilentMs() != 0) {
-            var _ = MirrorSite.ask(site, request -> request.setWish(MirrorWish.WISH_NONE));
             throw new CliException(
                     ExitCode.UNREACHABLE, "no mirror process reaches this site" + ifSilent);
         }
-        if (!now.getState().getVerdict().isEmpty()) {
-            throw new CliException(
-                    wish == MirrorWish.WISH_VERIFY ? ExitCode.UNHEALTHY : ExitCode.FAILURE,
-                    now.getState().getVerdict());
-        }
-        return now;
+        throw new CliException(
+                wish == MirrorWish.WISH_VERIFY ? ExitCode.UNHEALTHY : ExitCode.FAILURE,
+                now.getState().getVerdict());
     }
 
     @Command(
@@ -117,14 +123,14 @@ public final class MirrorCommand {
     @Command(
             name = "verify",
             description =
-                    "Reads the last complete snapshot at both sites, and exits with 8 if they differ. No round runs meanwhile.")
+                    "Reads the last complete snapshot at both sites, and exits with 8 if they differ.")
     static final class VerifyCopy implements Callable<Integer> {
         @Mixin final MirrorOptions options = new MirrorOptions();
 
         @Override
         public Integer call() throws Exception {
             try (VolumeConnection site = options.connect()) {
-                var _ = wish(site, MirrorWish.WISH_VERIFY, "");
+                wish(site, MirrorWish.WISH_VERIFY, "");
                 System.out.println("the copy is equal to its source");
             }
             return ExitCode.OK;

@@ -8,21 +8,16 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.concurrent.CancellationException;
-import java.util.function.Supplier;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
-import org.keelfs.cli.output.CliException;
-import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.pack.PackRuleSet;
 import org.keelfs.cli.session.VolumeSession;
 import org.keelfs.client.mount.VolumeSnapshots;
-import org.keelfs.client.transfer.CopyCheck;
 import org.keelfs.client.volume.EntryPath;
-import org.keelfs.client.volume.Volume;
 import org.keelfs.client.volume.VolumeFiles;
-import org.keelfs.model.Name;
 import org.keelfs.report.MirrorReport;
 import org.keelfs.report.Units;
 import org.keelfs.wire.proto.MirrorProto.MirrorPolicy;
@@ -37,7 +32,7 @@ import org.slf4j.LoggerFactory;
 /**
  * The work of a mirror process in one direction and one turn: rounds, a planned switch, and
  * verification. Its sessions stay open between the rounds. Used by one thread at a time, except for
- * {@link #activity} and {@link #cancel}.
+ * {@link #activity}, {@link #endVerification} and {@link #cancel}.
  */
 final class MirrorRounds implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(MirrorRounds.class);
@@ -58,8 +53,9 @@ final class MirrorRounds implements AutoCloseable {
     private final MirrorStream stream = new MirrorStream();
     private volatile @Nullable VolumeSession source;
     private volatile @Nullable VolumeSession copy;
-    private volatile Supplier<String> activity = () -> "";
+    private volatile boolean isSending;
 
+    private volatile @Nullable MirrorVerification verification;
     private String lastFailure = "";
 
     /** A stream has failed twice in the same way, so the cause may be in its snapshot. */
@@ -76,7 +72,9 @@ final class MirrorRounds implements AutoCloseable {
 
     /** What is being done, for the status. Empty if it is nothing of interest. */
     String activity() {
-        return activity.get();
+        return isSending
+                ? "sending, " + Units.bytes(stream.sentBytes()) + " so far"
+                : held().isEmpty() ? "" : "verifying";
     }
 
     private VolumeSession source() throws IOException {
@@ -150,7 +148,10 @@ final class MirrorRounds implements AutoCloseable {
                                                 MirrorRequest.Nothing.getDefaultInstance()))
                         .getPolicy();
         MirrorState committed =
-                to.site.ask(request -> request.setCommit(step.setTurn(to.turn).setPolicy(policy)));
+                to.site.ask(
+                        request ->
+                                request.setCommit(
+                                        step.setTurn(to.turn).setPolicy(policy).setHeld(held())));
         settle(step.clearPolicy().setLacks(committed.getLacks()));
         deleteOthers(all, step.getName());
     }
@@ -174,7 +175,7 @@ final class MirrorRounds implements AutoCloseable {
     }
 
     private void send(String name, String base, MirrorSettings settings) throws IOException {
-        activity = () -> "sending, " + Units.bytes(stream.sentBytes()) + " so far";
+        isSending = true;
         try {
             stream.send(source(), copy(), name, base, settings);
             PackRuleSet rules = PackRuleSet.read(source());
@@ -186,7 +187,7 @@ final class MirrorRounds implements AutoCloseable {
             lastFailure = MirrorAgent.describe(e);
             throw e;
         } finally {
-            activity = () -> "";
+            isSending = false;
         }
     }
 
@@ -196,7 +197,7 @@ final class MirrorRounds implements AutoCloseable {
 
     private void deleteOthers(ListSnapshotsReply all, String base) throws IOException {
         for (SnapshotValue each : own(all)) {
-            if (!each.getName().equals(base)) {
+            if (!each.getName().equals(base) && !each.getName().equals(held())) {
                 source().snapshots().delete(each);
             }
         }
@@ -230,25 +231,28 @@ final class MirrorRounds implements AutoCloseable {
         to.site.ask(request -> request.setPromote(to.inTurn()));
     }
 
-    /** Compares the base at both sites. Throws if they differ. */
-    void verify() throws IOException {
-        MirrorState state = MirrorSite.read(to.site.connection()).getState();
-        var path = EntryPath.of(List.of(Name.SNAPSHOTS, Name.of(state.getBase())));
-        var original = new Volume(source().fileSystem(), MirrorSite.ROOT);
-        var copied = new Volume(copy().fileSystem(), MirrorSite.ROOT);
-        activity = () -> "verifying";
-        try {
-            var check =
-                    new CopyCheck(
-                            original.below(original.directory(path)),
-                            copied.below(copied.directory(path)),
-                            excluded(state.getSettings()));
-            if (check.findDifference() instanceof String difference) {
-                throw new CliException(ExitCode.UNHEALTHY, difference);
-            }
-        } finally {
-            activity = () -> "";
+    /**
+     * Begins to compare the base at both sites, beside the next rounds. Does nothing while an
+     * earlier comparison runs.
+     *
+     * @param onEnd receives the first difference or failure, or an empty string
+     */
+    void beginVerification(Consumer<String> onEnd) throws IOException {
+        if (held().isEmpty()) {
+            MirrorState state = MirrorSite.read(to.site.connection()).getState();
+            verification = new MirrorVerification(source(), copy(), state, onEnd);
         }
+    }
+
+    void endVerification() {
+        if (verification instanceof MirrorVerification running) {
+            running.cancel();
+        }
+    }
+
+    /** The snapshot that is being verified, or an empty string. */
+    private String held() {
+        return verification instanceof MirrorVerification last ? last.held() : "";
     }
 
     static List<EntryPath> excluded(MirrorSettings settings) {

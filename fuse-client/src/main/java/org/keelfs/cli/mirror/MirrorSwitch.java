@@ -103,11 +103,8 @@ final class MirrorSwitch {
                 } else if (force || rehearses) {
                     restore(site);
                 } else {
-                    var _ =
-                            MirrorCommand.wish(
-                                    site,
-                                    MirrorWish.WISH_PROMOTE,
-                                    "; if the source is lost, add --force");
+                    MirrorCommand.wish(
+                            site, MirrorWish.WISH_PROMOTE, "; if the source is lost, add --force");
                     System.out.println(
                             options.volume
                                     + " is the source now, and nothing was lost: mount it again to write");

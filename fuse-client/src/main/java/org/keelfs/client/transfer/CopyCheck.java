@@ -15,6 +15,7 @@ import org.keelfs.client.volume.VolumeFile;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.FileType;
 import org.keelfs.model.Name;
+import org.keelfs.model.SectorRun;
 import org.keelfs.namespace.Xattrs;
 
 /**
@@ -26,13 +27,18 @@ import org.keelfs.namespace.Xattrs;
 public record CopyCheck(Volume source, Volume copy, List<EntryPath> excluded) {
     private static final int BLOCK_BYTES = 1 << 20;
 
-    /** Describes the first difference, or returns null. Throws if a file cannot be read. */
-    public @Nullable String findDifference() {
+    /**
+     * Describes the first difference, or returns null. Throws if a file cannot be read.
+     *
+     * @param onStep runs before each entry and block, and may throw to end the comparison
+     */
+    public @Nullable String findDifference(Runnable onStep) {
         TreeWalk originals = walk(source);
         while (originals.next() instanceof TreeWalk.Visit(EntryPath path, Attributes file)) {
+            onStep.run();
             try {
                 if (counts(path, file)
-                        && differenceOf(file, copy.find(path)) instanceof String what) {
+                        && differenceOf(file, copy.find(path), onStep) instanceof String what) {
                     return path + " " + what;
                 }
             } catch (FsException e) {
@@ -41,6 +47,7 @@ public record CopyCheck(Volume source, Volume copy, List<EntryPath> excluded) {
         }
         TreeWalk copies = walk(copy);
         while (copies.next() instanceof TreeWalk.Visit(EntryPath path, Attributes file)) {
+            onStep.run();
             if (counts(path, file) && source.find(path) == null) {
                 return path + " is only in the copy";
             }
@@ -61,7 +68,8 @@ public record CopyCheck(Volume source, Volume copy, List<EntryPath> excluded) {
                 && path.steps().stream().noneMatch(excluded::contains);
     }
 
-    private @Nullable String differenceOf(Attributes one, @Nullable Attributes other) {
+    private @Nullable String differenceOf(
+            Attributes one, @Nullable Attributes other, Runnable onStep) {
         if (other == null || one.type() != other.type()) {
             return "is missing in the copy";
         }
@@ -71,7 +79,7 @@ public record CopyCheck(Volume source, Volume copy, List<EntryPath> excluded) {
         }
         boolean hasSameContents =
                 switch (one.type()) {
-                    case REGULAR -> one.size() == other.size() && hasSameBytes(one, other);
+                    case REGULAR -> one.size() == other.size() && hasSameBytes(one, other, onStep);
                     case SYMLINK ->
                             Arrays.equals(
                                     source.files().readLink(source.call(), one.inode()),
@@ -109,14 +117,24 @@ public record CopyCheck(Volume source, Volume copy, List<EntryPath> excluded) {
                                 Map.Entry::getKey, each -> ByteBuffer.wrap(each.getValue())));
     }
 
-    private boolean hasSameBytes(Attributes one, Attributes other) {
+    private boolean hasSameBytes(Attributes one, Attributes other, Runnable onStep) {
         ByteBuffer left = ByteBuffer.allocate((int) Math.min(BLOCK_BYTES, one.size()));
         ByteBuffer right = ByteBuffer.allocate(left.capacity());
         try (VolumeFile first = open(source, one);
                 VolumeFile second = open(copy, other)) {
-            for (long offset = 0; offset < one.size(); offset += left.capacity()) {
+            long size = one.size();
+            long offset = 0;
+            while (offset < size) {
+                onStep.run();
                 if (!read(first, offset, left).equals(read(second, offset, right))) {
                     return false;
+                }
+                offset += left.capacity();
+                if (offset < size && one.allocatedSectors() * SectorRun.SECTOR_BYTES < size) {
+                    offset =
+                            Math.min(
+                                    first.seek(offset, OpenFlags.SEEK_DATA, size),
+                                    second.seek(offset, OpenFlags.SEEK_DATA, size));
                 }
             }
             return true;

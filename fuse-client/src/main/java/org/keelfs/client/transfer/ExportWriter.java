@@ -27,6 +27,7 @@ import org.keelfs.client.transfer.PatchPlanner.ChangedPart;
 import org.keelfs.client.transfer.TreeSource.DataRange;
 import org.keelfs.client.volume.EntryPath;
 import org.keelfs.client.volume.Volume;
+import org.keelfs.client.volume.VolumeFile;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
@@ -230,14 +231,8 @@ final class ExportWriter implements AutoCloseable {
     }
 
     private long seek(Attributes file, long handle, long from, int whence) {
-        try {
-            return files.seek(tree.call(), file.inode(), handle, from, whence);
-        } catch (FsException e) {
-            if (e.errno() == Errno.ENXIO) {
-                return file.size();
-            }
-            throw e;
-        }
+        return new VolumeFile(files, tree.call(), file.inode(), handle)
+                .seek(from, whence, file.size());
     }
 
     /**

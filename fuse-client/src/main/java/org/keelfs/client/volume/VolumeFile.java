@@ -1,6 +1,8 @@
 package org.keelfs.client.volume;
 
 import java.nio.ByteBuffer;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
 import org.keelfs.client.api.AttributeChange;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.FileSystem;
@@ -41,6 +43,18 @@ public record VolumeFile(FileSystem files, Call call, InodeId inode, long handle
     /** Makes the file and all earlier changes to directory entries durable. */
     public void fsync() {
         files.fsync(call, inode, handle, false);
+    }
+
+    /** Like lseek(2) for data or a hole. Returns the given size if there is none. */
+    public long seek(long from, int whence, long size) {
+        try {
+            return files.seek(call, inode, handle, from, whence);
+        } catch (FsException e) {
+            if (e.errno() == Errno.ENXIO) {
+                return size;
+            }
+            throw e;
+        }
     }
 
     @Override

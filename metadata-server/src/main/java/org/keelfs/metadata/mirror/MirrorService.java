@@ -168,7 +168,8 @@ public record MirrorService(
             return (before.getBase().equals(now.getBase())
                             ? CompletableFuture.completedFuture(true)
                             : tellReaders(volume))
-                    .thenComposeAsync(_ -> prune(volume), context.executor())
+                    .thenComposeAsync(
+                            _ -> prune(volume, request.getCommit().getHeld()), context.executor())
                     .thenComposeAsync(
                             _ -> snapshots.scheduler().onCopyComplete(volume), context.executor());
         }
@@ -192,7 +193,7 @@ public record MirrorService(
         return CompletableFuture.allOf(
                 enforce.get(),
                 tellReaders(volume),
-                request.hasRemove() ? prune(volume) : CompletableFuture.completedFuture(true),
+                request.hasRemove() ? prune(volume, "") : CompletableFuture.completedFuture(true),
                 beginsSchedule
                         ? beginSchedule(volume, keep)
                         : CompletableFuture.completedFuture(true));
@@ -217,8 +218,8 @@ public record MirrorService(
                         });
     }
 
-    /** Deletes the mirror's snapshots, except the last two bases. */
-    private CompletableFuture<?> prune(int volume) {
+    /** Deletes the mirror's snapshots, except the last two bases and one that is held. */
+    private CompletableFuture<?> prune(int volume, String held) {
         MirrorState state = context.log().read(tables -> MirrorRows.of(tables, volume));
         return Futures.all(
                 context.log().read(tables -> tables.snapshots().of(volume)).stream()
@@ -229,8 +230,8 @@ public record MirrorService(
                                                         .startsWith(MirrorReport.SNAPSHOT_PREFIX))
                         .filter(
                                 row ->
-                                        !row.name().equals(state.getBase())
-                                                && !row.name().equals(state.getPrevious()))
+                                        !List.of(state.getBase(), state.getPrevious(), held)
+                                                .contains(row.name()))
                         .map(row -> snapshots.deletions().delete(volume, row.number()))
                         .toList());
     }

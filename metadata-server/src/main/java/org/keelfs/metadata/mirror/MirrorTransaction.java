@@ -167,11 +167,13 @@ public record MirrorTransaction(int volume, MirrorRequest request, String caller
                                     && is(state, MirrorRole.MIRROR_SOURCE)),
                     "a switch or a rehearsal is unfinished; see keelfs mirror status");
             FsException.require(
-                    state.getWish() == MirrorWish.WISH_NONE || state.getWish() == wish,
+                    state.getWish() != MirrorWish.WISH_PROMOTE || state.getWish() == wish,
                     Errno.EBUSY,
-                    "another promotion or verification is running");
+                    "a promotion is running");
         }
-        state.setWish(wish).setVerdict("it was cancelled");
+        if (wish != state.getWish()) {
+            state.setWish(wish).setVerdict("it was cancelled").clearGranted();
+        }
     }
 
     private void force(MirrorState.Builder state) {
@@ -295,7 +297,9 @@ public record MirrorTransaction(int volume, MirrorRequest request, String caller
     private void promote(MirrorState.Builder state) {
         boolean isWanted =
                 is(state, MirrorRole.MIRROR_COPY) && state.getWish() == MirrorWish.WISH_PROMOTE;
-        inTurn(state, request.getPromote().getTurn(), isWanted).clearWish().clearVerdict();
+        inTurn(state, request.getPromote().getTurn(), isWanted)
+                .clearWish()
+                .setGranted(MirrorWish.WISH_PROMOTE);
         nextGeneration(nextTurn(state, MirrorRole.MIRROR_SOURCE));
     }
 
@@ -316,7 +320,12 @@ public record MirrorTransaction(int volume, MirrorRequest request, String caller
     private void answer(MirrorState.Builder state) {
         MirrorRequest.Verdict verdict = request.getAnswer();
         if (inTurn(state, verdict.getTurn(), true).getWish() == verdict.getWish()) {
-            state.clearWish().setVerdict(verdict.getFailure());
+            state.clearWish()
+                    .setVerdict(verdict.getFailure())
+                    .setGranted(
+                            verdict.getFailure().isEmpty()
+                                    ? verdict.getWish()
+                                    : MirrorWish.WISH_NONE);
         }
     }
 }
