@@ -98,6 +98,9 @@ failures() {
     reports first 'above the limit'; exits 8 first status; says "mirror $N"
     D=$E signal CONT metadata1; follows a b
 
+    D=$E end KILL node1; echo three >a/file; reports first 'the round waits, and .* reports: '
+    D=$E start node1; follows a b
+
     second quota set / --volume "$N" --size 8M
     head -c 30M /dev/urandom >a/large
     reports second 'cannot write the copy'; is_whole

@@ -2,6 +2,7 @@ package org.keelfs.cli.mirror;
 
 import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.stream.Stream;
@@ -12,6 +13,7 @@ import org.keelfs.base.Futures;
 import org.keelfs.base.Poll;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.session.VolumeSession;
+import org.keelfs.report.ClusterHealth;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.wire.proto.MirrorProto.MirrorRequest;
 import org.keelfs.wire.proto.MirrorProto.MirrorRole;
@@ -185,7 +187,9 @@ final class MirrorAgent {
             return "neither site is the source: `keelfs mirror promote --force` makes one of them that";
         }
         if (worker != null && worker.isAlive()) {
-            return "";
+            return rounds instanceof MirrorRounds work && work.isStalled()
+                    ? troubleOf(copy.site, source.site)
+                    : "";
         }
         if (source.is(MirrorRole.MIRROR_FROZEN)
                 && copy.state.getWish() != MirrorWish.WISH_PROMOTE) {
@@ -199,6 +203,17 @@ final class MirrorAgent {
             beginWork(source, copy);
         }
         return copy.is(MirrorRole.MIRROR_REHEARSAL) ? "no round runs during the rehearsal" : "";
+    }
+
+    /** Sessions wait through an outage, so only the status of a cluster has its cause. */
+    private static String troubleOf(MirrorSite... sites) {
+        for (MirrorSite site : sites) {
+            List<String> problems = new ClusterHealth(site.status()).attention();
+            if (!problems.isEmpty()) {
+                return "the round waits, and " + site.name() + " reports: " + problems.getFirst();
+            }
+        }
+        return "";
     }
 
     /** A former source becomes the copy by itself only if that discards nothing. */

@@ -77,6 +77,10 @@ final class MirrorRounds implements AutoCloseable {
                 : held().isEmpty() ? "" : "verifying";
     }
 
+    boolean isStalled() {
+        return isSending && stream.isStalled();
+    }
+
     private VolumeSession source() throws IOException {
         VolumeSession open = source == null ? from.site.open(0) : source;
         source = open;

@@ -21,6 +21,7 @@ import org.keelfs.model.Caller;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.tls.TlsIdentity;
+import org.keelfs.wire.proto.MetadataProto.StatusReply;
 import org.keelfs.wire.proto.MirrorProto.MirrorReply;
 import org.keelfs.wire.proto.MirrorProto.MirrorRequest;
 import org.keelfs.wire.proto.MirrorProto.MirrorState;
@@ -66,6 +67,15 @@ record MirrorSite(
         try {
             var request = action.apply(MirrorRequest.newBuilder().setVolume(connection.volume()));
             return connection.server().callOrThrow(Rpcs.MIRROR, request.build());
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+            throw new FsException(Errno.EINTR, "interrupted");
+        }
+    }
+
+    StatusReply status() {
+        try {
+            return connection.server().status();
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
             throw new FsException(Errno.EINTR, "interrupted");

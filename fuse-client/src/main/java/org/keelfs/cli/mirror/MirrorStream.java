@@ -36,7 +36,16 @@ import org.keelfs.wire.proto.MirrorProto.MirrorSettings;
 final class MirrorStream {
     private static final int WORKERS = 16;
 
+    /** A stream that has not moved for so long waits for something. */
+    private static final Duration STALLED = Duration.ofSeconds(10);
+
     private final AtomicLong sentBytes = new AtomicLong();
+    private volatile long movedNs;
+
+    /** Whether the current stream has stood still for a while. */
+    boolean isStalled() {
+        return System.nanoTime() - movedNs > STALLED.toNanos();
+    }
 
     /** The bytes of the current or last stream. */
     long sentBytes() {
@@ -87,6 +96,7 @@ final class MirrorStream {
             String base,
             MirrorSettings settings)
             throws IOException {
+        movedNs = System.nanoTime();
         var unsent = new AtomicReference<@Nullable String>();
         var unwritten = new AtomicReference<@Nullable String>();
         SnapshotExport export =
@@ -179,6 +189,7 @@ final class MirrorStream {
         public void write(byte[] bytes, int offset, int length) throws IOException {
             out.write(bytes, offset, length);
             sentBytes.addAndGet(length);
+            movedNs = System.nanoTime();
             if (bytesPerSecond > 0) {
                 long nowNs = System.nanoTime();
                 // Time that the stream has not used is kept only briefly.
