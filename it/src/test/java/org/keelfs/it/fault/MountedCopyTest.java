@@ -22,7 +22,7 @@ final class MountedCopyTest {
     /** The volume $N of the cluster $D is mounted on a, and has a mirror in the cluster $E. */
     private static final String PAIR =
 """
-export LC_ALL=C; E=${D%/*}/second
+export LC_ALL=C
 second() { $KEELFS "$@" --dir $E; }
 cleanup() { umount -l a b sub; }
 attach() { mkdir -p $2; $KEELFS mount $1 $PWD/$2 --dir "${@:3}" >>mount.log 2>&1 & disown; await "mountpoint -q $2"; }
@@ -49,11 +49,13 @@ admin mirror add --token-file token --every 1s --rate 8M
         second = site.mounts(1).start(directory.resolve("second"));
     }
 
+    private void run(String script) {
+        source.run("E=" + second.directory() + "\n" + PAIR + script);
+    }
+
     @Test
     void pathsFollowTheSnapshotsAndOpenFilesStayInTheirs() {
-        source.run(
-                PAIR
-                        +
+        run(
 """
 echo one >a/unread
 attach $N b $E; is "$(ls b)" ''
@@ -87,9 +89,7 @@ await '! cat <&8 >said 2>&1'; says 'Stale file handle'
 
     @Test
     void aSwitchTurnsRunningMountsIntoThoseOfACopyAndBack() {
-        source.run(
-                PAIR
-                        +
+        run(
 """
 attach $N b $E; attach $N:/d sub $D; run_mirror; has b/top one
 exec 7<a/top 8<>a/d/file; cat a/top sub/file; [ ! -e a/new ]

@@ -14,6 +14,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.function.UnaryOperator;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.keelfs.base.Errno;
@@ -35,6 +36,7 @@ import org.keelfs.wire.proto.MirrorProto.MirrorState;
 import org.keelfs.wire.proto.MirrorProto.MirrorWish;
 
 /** Two sites, a mirror process whose calls may arrive late, and administrators, at random. */
+@Tag("extended")
 final class MirrorTransactionTest {
     private static final int SEEDS = 300;
     private static final int STEPS = 150;
