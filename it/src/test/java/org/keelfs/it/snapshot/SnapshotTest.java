@@ -199,6 +199,7 @@ flock -s $S/file cat $S/file; [ "$(cd $S/../.. && pwd -P)" = $PWD/.snapshots ]; 
     }
 
     @Test
+    @Tag(Tags.COMMANDS)
     void whatIsLeftOfADeletedSnapshotStaysStaleWhenItsSlotIsReused() throws IOException {
         sh("mkdir -p r/sub $TWINS/one; echo old >r/sub/file; echo old >r/open; touch r/gone");
         host.create("kept");
