@@ -21,7 +21,7 @@ begin() {
 # reports first|second TEXT: waits for a text in the mirror's status.
 reports() { await "{ $1 mirror status || true; } | grep '^mirror $N ' >said; grep -q -- '$2' said" || { cat said >&2; return 1; }; }
 listing() { (cd "$1" && find . -printf '%P %y %m %U %G %n %T@ %l\n' | sort && find . -type f -exec md5sum {} + | sort); }
-base() { printf '%s\n' "$1"/.snapshots/keelfs-mirror-* | tail -n 1; }
+base() { printf '%s\n' "$1"/.snapshots/keelfs-mirror-2* | tail -n 1; }
 # follows FROM TO: waits until the newest snapshot at TO equals the tree at FROM.
 follows() { listing "$1" >expected; await "listing \"\$(base $2)\" >found 2>&1; cmp -s expected found" || { diff expected found >&2; return 1; }; }
 # The newest snapshot of the copy is complete, even if it lacks its commit.
@@ -37,7 +37,6 @@ guarded() {
     exits 5 second snapshot remove "$(basename "$(base b)")" --volume "$N"
     exits 5 first snapshot remove "$(basename "$(base a)")" --volume "$N"; says 'belongs to'
     if second restore /link --to /new --from "$(basename "$(base b)")" --volume "$N"; then false; fi
-    exits 5 second mirror remove "$N"; says 'this is the copy'
     exits 6 first mirror run "$N"; says 'another process'
     echo changed | dd of=a/image bs=4096 seek=77 conv=notrunc status=none; follows a b
     await 'grep " sent in " mirror.log | tail -n 1 | grep -q " KiB sent"'
@@ -52,6 +51,10 @@ guarded() {
     wait $verifier; rm a/holes; await '[ ! -e b/holes ]'
     # An idle round takes no snapshot.
     local idle; idle=$(base a); sleep 3; is "$(base a)" "$idle"
+    exits 0 second mirror promote "$N" --rehearse
+    exits 8 first mirror verify "$N"; says rehearsal; exits 5 second mirror remove "$N"; says rehearsal
+    second mirror demote "$N"; second mirror remove "$N"; reports first 'no mirror any more'
+    touch a/writable; attach b; touch b/writable; [ -e b/after ]
 }
 
 planned() {
@@ -115,9 +118,9 @@ failures() {
 }
 
 resumed() {
-    begin --rate 4M; mkdir a/d; attach b
+    begin --rate 1M; mkdir a/d; attach b
     for i in {1..24}; do head -c 1M /dev/urandom >"a/d/$i"; ln "a/d/$i" "a/d/link$i"; done
-    run_mirror; await '[ "$(find b -type f -size 1024k -printf "%i\n" | sort -u | wc -l)" -gt 12 ]'
+    run_mirror; reports first 'sending, 1[2-9]'; is "$(ls -A b)" ''
     kill -9 $mirror; wait $mirror || true; [ ! -e "$(base b)" ]
     run_mirror; follows a b; await 'grep -q " sent in " mirror.log'
     [ "$(sed -n 's/.*: \([0-9]*\)\.. MiB sent.*/\1/p' mirror.log)" -lt 20 ]

@@ -67,7 +67,7 @@ public record MirrorReport(
     private static String summary(MirrorStatus mirror, boolean isTooOld) {
         String volume = mirror.getVolume();
         if (mirror.getMaxAgeMs() == 0) {
-            return "mirror %s is a copy that waits for `keelfs mirror add` at its source"
+            return "mirror %s is a copy that waits for `keelfs mirror add` and `run` at its source"
                     .formatted(volume);
         }
         boolean sends =
@@ -98,12 +98,16 @@ public record MirrorReport(
             parts.add("the copy's cluster lacks " + mirror.getLacks());
         }
         if (mirror.getSilentMs() != 0) {
-            parts.add("no mirror process has reported for " + time(mirror.getSilentMs()));
+            parts.add("`keelfs mirror run` has not reported for " + time(mirror.getSilentMs()));
         } else if (!mirror.getActivity().isEmpty()) {
             parts.add(mirror.getActivity());
         }
         return "mirror %s %s %s %s"
-                .formatted(volume, sends ? "->" : "<-", mirror.getPeer(), String.join("; ", parts));
+                .formatted(
+                        volume,
+                        sends ? "->" : "<-",
+                        mirror.getPeer().isEmpty() ? "its copy" : mirror.getPeer(),
+                        String.join("; ", parts));
     }
 
     private static String time(long ms) {

@@ -114,15 +114,29 @@ final class MirrorAgent {
             asked = there;
             SeenSite away = report(there, known, here);
             meet(act(home, away));
+            if (!obstacle.isEmpty() && (worker == null || !worker.isAlive())) {
+                home.answer(obstacle);
+                away.answer(obstacle);
+            }
         } catch (FsException | RpcException | CliException | IOException e) {
-            boolean isGone = e instanceof FsException refusal && refusal.errno() == Errno.ENOENT;
+            boolean isGone =
+                    (e instanceof FsException refusal && refusal.errno() == Errno.ENOENT)
+                            || (e instanceof RpcException failed && failed.isRevocation());
             if (isGone && asked.equals(here)) {
-                LOG.info("The mirror was removed");
+                LOG.info("The mirror was removed, or its certificate revoked");
                 return false;
             }
-            meet(asked.name() + (isGone ? " has no mirror any more" : ": " + describe(e)));
+            meet(
+                    asked.name()
+                            + (isGone
+                                    ? " has no mirror any more: `keelfs mirror remove` ends it here too"
+                                    : ": " + describe(e)));
             if (home != null) {
-                home.answer(obstacle);
+                home.answer(
+                        obstacle
+                                + (home.state.getWish() == MirrorWish.WISH_PROMOTE
+                                        ? "; if the source is lost, add --force"
+                                        : ""));
             }
         }
         return true;
@@ -202,7 +216,7 @@ final class MirrorAgent {
         } else if (copy.is(MirrorRole.MIRROR_COPY)) {
             beginWork(source, copy);
         }
-        return copy.is(MirrorRole.MIRROR_REHEARSAL) ? "no round runs during the rehearsal" : "";
+        return copy.is(MirrorRole.MIRROR_REHEARSAL) ? "the copy is in a rehearsal" : "";
     }
 
     /** Sessions wait through an outage, so only the status of a cluster has its cause. */

@@ -9,6 +9,7 @@ import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Poll;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
@@ -69,7 +70,9 @@ public final class MirrorCommand {
                 || now.getState().getRole() == MirrorRole.MIRROR_NONE) {
             try (var _ =
                     new InterruptNotice(
-                            "it is given up, unless it has just ended; see keelfs mirror status",
+                            wish == MirrorWish.WISH_VERIFY
+                                    ? "the verification is given up"
+                                    : "the switch is given up, unless it has just ended; see keelfs mirror status, and mount the source again if it is read-only",
                             CANCELLING)) {
                 now = MirrorSite.ask(site, request -> request.setWish(wish));
                 while (now.getState().getWish() == wish) {
@@ -87,7 +90,7 @@ public final class MirrorCommand {
         }
         if (now.getStatus().getSilentMs() != 0) {
             throw new CliException(
-                    ExitCode.UNREACHABLE, "no mirror process reaches this site" + ifSilent);
+                    ExitCode.UNREACHABLE, "no `keelfs mirror run` reaches this site" + ifSilent);
         }
         throw new CliException(
                 wish == MirrorWish.WISH_VERIFY ? ExitCode.UNHEALTHY : ExitCode.FAILURE,
@@ -102,10 +105,20 @@ public final class MirrorCommand {
         @Mixin AdminOptions admin = new AdminOptions();
         @Mixin final JsonOption json = new JsonOption();
 
+        @Parameters(arity = "0..1", paramLabel = "VOLUME", description = "Only this volume.")
+        @Nullable String volume;
+
         @Override
         public Integer call() throws Exception {
             try (var server = admin.connect()) {
-                List<MirrorReport> all = MirrorReport.of(server.status());
+                List<MirrorReport> all =
+                        MirrorReport.of(server.status()).stream()
+                                .filter(each -> volume == null || each.volume().equals(volume))
+                                .toList();
+                if (volume != null && all.isEmpty()) {
+                    throw new CliException(
+                            ExitCode.NOT_FOUND, "the volume '" + volume + "' has no mirror");
+                }
                 if (json.isSet()) {
                     JsonOutput.print(all);
                 } else if (all.isEmpty()) {
@@ -167,7 +180,7 @@ public final class MirrorCommand {
                 // cause.
                 if (LoggerFactory.getLogger("org.keelfs.client") instanceof Logger client
                         && !client.isDebugEnabled()) {
-                    client.setLevel(Level.ERROR);
+                    client.setLevel(Level.OFF);
                 }
                 var agent = new MirrorAgent(files);
                 // Otherwise both sites would keep its sessions, as those of an absent mount.

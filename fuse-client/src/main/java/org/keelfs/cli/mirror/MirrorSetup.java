@@ -27,6 +27,7 @@ import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.proto.MirrorProto.MirrorRequest;
 import org.keelfs.wire.proto.MirrorProto.MirrorRole;
 import org.keelfs.wire.proto.MirrorProto.MirrorSettings;
+import org.keelfs.wire.proto.MirrorProto.MirrorState;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -164,6 +165,13 @@ final class MirrorSetup {
                 }
                 var there = MirrorFiles.Joined.with(invitation);
                 String name = volume == null ? there.admitted().reply().getVolume() : volume;
+                if (!server.ordinaryVolumes().contains(name)) {
+                    throw new CliException(
+                            ExitCode.NOT_FOUND,
+                            "the copy is named '"
+                                    + name
+                                    + "', but this cluster has no such volume: add --volume, with a new token");
+                }
                 var _ = MirrorFiles.password(admin, server, name);
                 String account = there.identity().self().account();
                 var start =
@@ -186,7 +194,7 @@ final class MirrorSetup {
 
         private static JoinToken decode(String text) {
             try {
-                return JoinToken.decode(text);
+                return JoinToken.decode(text.replaceAll("\\s", ""));
             } catch (FsException _) {
                 throw new CliException(
                         ExitCode.USAGE,
@@ -245,7 +253,7 @@ final class MirrorSetup {
     @Command(
             name = "remove",
             description =
-                    "Ends a mirror at this site, and deletes its snapshots. The volume keeps its files. Run it at both sites.")
+                    "Ends a mirror at this site, and revokes its certificates. A copy becomes an ordinary volume with its last complete state. Run it at both sites.")
     static final class RemoveMirror implements Callable<Integer> {
         @Mixin final MirrorCommand.MirrorOptions options = new MirrorCommand.MirrorOptions();
 
@@ -253,18 +261,24 @@ final class MirrorSetup {
         public Integer call() throws Exception {
             Path files = options.files().directory();
             try (VolumeConnection site = options.connect()) {
-                if (MirrorSite.read(site).getState().getRole() == MirrorRole.MIRROR_NONE
-                        && Files.notExists(files)) {
+                MirrorState state = MirrorSite.read(site).getState();
+                if (state.getRole() == MirrorRole.MIRROR_NONE && Files.notExists(files)) {
                     throw new CliException(
                             ExitCode.NOT_FOUND,
                             "the volume '" + options.volume + "' has no mirror");
                 }
-                var _ =
-                        MirrorSite.ask(
-                                site,
-                                request ->
-                                        request.setRemove(
-                                                MirrorRequest.Nothing.getDefaultInstance()));
+                boolean isRestoring = state.getRole() == MirrorRole.MIRROR_RESTORING;
+                if ((isRestoring || state.getRole() == MirrorRole.MIRROR_COPY)
+                        && !state.getBase().isEmpty()) {
+                    state =
+                            MirrorSwitch.reset(options, site, !isRestoring || state.getRehearses())
+                                    .getState();
+                }
+                var turn = MirrorRequest.InTurn.newBuilder().setTurn(state.getTurn());
+                for (String name :
+                        MirrorSite.ask(site, request -> request.setRemove(turn)).getAgentsList()) {
+                    site.server().revoke(name, false);
+                }
             }
             if (Files.exists(files)) {
                 if (hasSystemd(options.admin)) {

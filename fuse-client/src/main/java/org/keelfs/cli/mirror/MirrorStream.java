@@ -28,12 +28,16 @@ import org.keelfs.client.transfer.TransferReport;
 import org.keelfs.client.transfer.TreeImport;
 import org.keelfs.client.volume.Volume;
 import org.keelfs.wire.proto.MirrorProto.MirrorSettings;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Pipes the export of a snapshot into an import at the other site, within this process. Used by one
  * thread, except for {@link #sentBytes}.
  */
 final class MirrorStream {
+    private static final Logger LOG = LoggerFactory.getLogger(MirrorStream.class);
+
     private static final int WORKERS = 16;
 
     /** A stream that has not moved for so long waits for something. */
@@ -101,6 +105,9 @@ final class MirrorStream {
         var unwritten = new AtomicReference<@Nullable String>();
         SnapshotExport export =
                 exportOf(source, name, unsent::set).excluding(MirrorRounds.excluded(settings));
+        if (unsent.getAndSet(null) instanceof String warning && base.isEmpty()) {
+            LOG.warn("{}", warning);
+        }
         TreeImport tree = importInto(copy, _ -> {});
         boolean resumes = base.isEmpty() && tree.isAmid(export.idOf(name));
         if (!base.isEmpty()) {

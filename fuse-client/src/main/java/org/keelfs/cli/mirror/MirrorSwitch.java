@@ -54,20 +54,57 @@ final class MirrorSwitch {
                         options.files()
                                 .directory()
                                 .resolve("command-" + ProcessHandle.current().pid()));
-        MirrorFiles.Joined.with(
+        var joined =
+                MirrorFiles.Joined.with(
                         MirrorFiles.invite(
                                 options.admin,
                                 site.server(),
                                 options.volume,
                                 state.getAccount(),
-                                1))
-                .store(paths);
+                                1));
+        joined.store(paths);
         try (MirrorSite own = MirrorSite.connect(paths);
                 VolumeSession session = own.openForCommand(turn)) {
             action.accept(session);
         } finally {
             FileTrees.delete(paths.conf().resolveSibling(""));
+            site.server().revoke(joined.identity().self().commonName(), false);
         }
+    }
+
+    /**
+     * Makes the live tree of a copy equal to its base.
+     *
+     * @param rehearses whether the source stays the source
+     * @return the state before that, whose turn the next step must name
+     */
+    static MirrorReply reset(
+            MirrorCommand.MirrorOptions options, VolumeConnection site, boolean rehearses)
+            throws IOException, InterruptedException {
+        var _ = MirrorFiles.password(options.admin, site.server(), options.volume);
+        MirrorReply begun =
+                MirrorSite.ask(
+                        site,
+                        request ->
+                                request.setForce(
+                                        MirrorRequest.Restore.newBuilder()
+                                                .setRehearses(rehearses)));
+        MirrorState state = begun.getState();
+        if (state.getRole() == MirrorRole.MIRROR_RESTORING) {
+            try (var _ = new InterruptNotice("run the command again to finish", Duration.ZERO)) {
+                inSession(
+                        options,
+                        site,
+                        state,
+                        state.getTurn(),
+                        session -> {
+                            TreeImport tree = MirrorStream.importInto(session, _ -> {});
+                            tree.resetTo(state.getBase(), state.getBase());
+                            tree.forget();
+                        });
+            }
+        }
+        return begun;
     }
 
     @Command(
@@ -114,14 +151,7 @@ final class MirrorSwitch {
         }
 
         private void restore(VolumeConnection site) throws IOException, InterruptedException {
-            var _ = MirrorFiles.password(options.admin, site.server(), options.volume);
-            MirrorReply begun =
-                    MirrorSite.ask(
-                            site,
-                            request ->
-                                    request.setForce(
-                                            MirrorRequest.Restore.newBuilder()
-                                                    .setRehearses(rehearses)));
+            MirrorReply begun = reset(options, site, rehearses);
             MirrorState state = begun.getState();
             if (state.getRole() == MirrorRole.MIRROR_SOURCE) {
                 System.out.println(
@@ -129,31 +159,19 @@ final class MirrorSwitch {
                                 + " is the source again, with its own files: mount it again to write");
                 return;
             }
-            try (var _ = new InterruptNotice("run the command again to finish", Duration.ZERO)) {
-                inSession(
-                        options,
-                        site,
-                        state,
-                        state.getTurn(),
-                        session -> {
-                            TreeImport tree = MirrorStream.importInto(session, _ -> {});
-                            tree.resetTo(state.getBase(), state.getBase());
-                            tree.forget();
-                        });
-                var _ =
-                        MirrorSite.ask(
-                                site,
-                                request ->
-                                        request.setRestored(
-                                                MirrorRequest.InTurn.newBuilder()
-                                                        .setTurn(state.getTurn())));
-            }
+            var _ =
+                    MirrorSite.ask(
+                            site,
+                            request ->
+                                    request.setRestored(
+                                            MirrorRequest.InTurn.newBuilder()
+                                                    .setTurn(state.getTurn())));
             String holds = MirrorReport.holds(begun.getStatus());
             System.out.println(
                     rehearses
                             ? "%1$s %2$s, and new mounts may write until `keelfs mirror demote %1$s`"
                                     .formatted(options.volume, holds)
-                            : "%s is the source now. It %s, and lacks all later changes of %s: mount it again to write"
+                            : "%s is the source now. It %s, and lacks all later changes of %s: mount it again to write.%nThat site can be written until it learns of this, and then becomes read-only"
                                     .formatted(
                                             options.volume, holds, Printable.of(state.getPeer())));
         }
@@ -193,7 +211,7 @@ final class MirrorSwitch {
                 } else if (dryRun) {
                     throw new CliException(
                             ExitCode.REFUSED,
-                            "there is nothing to demote; see keelfs mirror status");
+                            "this is the source, until it learns that the other site was promoted; see keelfs mirror status");
                 }
                 if (!dryRun) {
                     var _ =

@@ -92,6 +92,13 @@ public final class SnapshotExport {
         if (paths.contains(EntryPath.TOP)) {
             throw new TransferException(Errno.EINVAL, "the root of the volume cannot be excluded");
         }
+        for (EntryPath path : paths) {
+            try {
+                var _ = tree.get(path);
+            } catch (FsException e) {
+                report.warn("nothing to exclude at /" + path + ": " + e.getMessage());
+            }
+        }
         excluded = new ExcludedPaths(List.copyOf(paths));
         return this;
     }

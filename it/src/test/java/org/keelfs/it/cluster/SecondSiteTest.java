@@ -93,9 +93,13 @@ final class SecondSiteTest {
         hosts.run(SECOND, "mirror", "demote", "main").orThrow();
         awaitFile(SECOND, "last");
 
-        hosts.run(SECOND, "mirror", "promote", "main", "--force").orThrow();
         page.run(SECOND, "remove");
         put(SECOND, "free").orThrow();
+        put(FIRST, "free").orThrow();
+        hosts.shell(
+                        SECOND,
+                        "keelfs cluster certificates >all; grep -q 'mirror.*revoked' all; ! grep 'mirror.*valid' all")
+                .orThrow();
         page.assertAllHaveRun();
     }
 }

@@ -50,7 +50,7 @@ public final class JoinService {
     private static final long REPEAT_MS = TimeUnit.MINUTES.toMillis(10);
 
     private static final String UNKNOWN =
-            "this token was used, or its time is over; `keelfs cluster invite` prints another";
+            "this token was used, or its time is over; `keelfs %s invite` prints another";
 
     private final IssuedCertificates issued;
     private final BooleanSupplier ready;
@@ -113,13 +113,14 @@ public final class JoinService {
                 || revoked.test(
                         new PeerIdentity(
                                 Role.ADMIN, row.inviter(), "", row.inviterIssuedMs(), Set.of()))) {
-            throw new IOException(UNKNOWN);
+            throw new IOException(UNKNOWN.formatted(request.getMirror() ? "mirror" : "cluster"));
         }
         InviteRequest invitation = InviteRequest.parseFrom(row.request());
         if (!row.isOpen()) {
             // Only the first caller knows this request: it has the signatures of the caller's keys.
             if (!MessageDigest.isEqual(row.usedBy(), requestHash)) {
-                throw new IOException(UNKNOWN);
+                throw new IOException(
+                        UNKNOWN.formatted(request.getMirror() ? "mirror" : "cluster"));
             }
             issued.commitRead();
             return withSecrets(JoinReply.parseFrom(row.reply()), invitation);

@@ -1,5 +1,6 @@
 package org.keelfs.metadata.mirror;
 
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -49,6 +50,9 @@ public record MirrorService(
         SnapshotService snapshots) {
     private static final Logger LOG = LoggerFactory.getLogger(MirrorService.class);
 
+    /** The limit of the protocol. */
+    private static final int AGENTS_MAX = 1_000;
+
     public void addTo(RpcRoutes routes) {
         CallReplies.route(routes, Rpcs.MIRROR, this::serve);
     }
@@ -91,17 +95,28 @@ public record MirrorService(
                 now ->
                         onChanged(volume, request, before, now)
                                 .thenApplyAsync(
-                                        _ -> reply(volume, request, now), context.executor()),
+                                        _ -> reply(volume, request, before, now),
+                                        context.executor()),
                 context.executor());
     }
 
-    private MirrorReply reply(int volume, MirrorRequest request, MirrorState state) {
+    private MirrorReply reply(
+            int volume, MirrorRequest request, MirrorState before, MirrorState state) {
         var reply =
                 MirrorReply.newBuilder()
                         .setState(state)
                         .setStatus(MirrorRows.status(request.getVolume(), state, nowMs()));
         if (request.hasReadPolicy()) {
             reply.setPolicy(context.log().<MirrorPolicy>read(tables -> policyOf(tables, volume)));
+        }
+        if (request.hasRemove()) {
+            reply.addAllAgents(
+                    context.log()
+                            .<List<String>>read(
+                                    tables ->
+                                            MirrorRows.agentNames(tables, before)
+                                                    .limit(AGENTS_MAX)
+                                                    .toList()));
         }
         return reply.build();
     }
@@ -191,12 +206,25 @@ public record MirrorService(
                         && context.log().read(tables -> tables.snapshots().schedule(volume))
                                 == null;
         return CompletableFuture.allOf(
-                enforce.get(),
-                tellReaders(volume),
+                enforce.get()
+                        .thenComposeAsync(_ -> hideFirstRound(volume, now), context.executor())
+                        .thenComposeAsync(_ -> tellReaders(volume), context.executor()),
                 request.hasRemove() ? prune(volume, "") : CompletableFuture.completedFuture(true),
                 beginsSchedule
                         ? beginSchedule(volume, keep)
                         : CompletableFuture.completedFuture(true));
+    }
+
+    private CompletableFuture<?> hideFirstRound(int volume, MirrorState state) {
+        return state.getRole() == MirrorRole.MIRROR_COPY && state.getBase().isEmpty()
+                ? snapshots
+                        .maker()
+                        .create(
+                                volume,
+                                MirrorRows.BEFORE,
+                                MirrorRows.BEFORE.getBytes(StandardCharsets.UTF_8),
+                                false)
+                : CompletableFuture.completedFuture(true);
     }
 
     /** Makes mounts renew their sessions, and so learn which tree to show. */

@@ -1,5 +1,6 @@
 package org.keelfs.metadata.mirror;
 
+import java.util.List;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.metadata.log.Transaction;
@@ -22,6 +23,9 @@ public record MirrorTransaction(int volume, MirrorRequest request, String caller
         implements Transaction<MirrorState> {
     /** As many as the status can list. */
     private static final int MIRRORS_MAX = 24;
+
+    private static final String REHEARSING =
+            "a rehearsal is running: `keelfs mirror demote` ends it, and discards its changes";
 
     /** A report that says nothing new is stored only so often. */
     private static final long HEARD_MS = 5_000;
@@ -111,18 +115,22 @@ public record MirrorTransaction(int volume, MirrorRequest request, String caller
         MirrorRequest.Start start = request.getStart();
         if (!is(state, MirrorRole.MIRROR_NONE)) {
             require(
-                    start.hasSettings()
-                            ? !state.getInvited() && state.getAccount().equals(start.getAccount())
-                            : state.getInvited(),
-                    "the volume has another mirror already; see keelfs mirror status");
+                    start.hasSettings() != state.getInvited(),
+                    "the volume has a mirror already, which began with `keelfs mirror %s` at this site"
+                            .formatted(state.getInvited() ? "invite" : "add"));
             if (start.hasSettings()) {
                 require(
-                        start.getSettings()
-                                .getExcludedList()
-                                .equals(state.getSettings().getExcludedList()),
-                        "a mirror keeps its excluded directories: "
-                                + state.getSettings().getExcludedList());
-                state.setSettings(start.getSettings());
+                        state.getAccount().equals(start.getAccount()),
+                        "the volume has another mirror already; see keelfs mirror status");
+                List<String> excluded = state.getSettings().getExcludedList();
+                require(
+                        start.getSettings().getExcludedCount() == 0
+                                || start.getSettings().getExcludedList().equals(excluded),
+                        "the excluded directories "
+                                + excluded
+                                + " cannot be changed: omit --exclude, and use a new token");
+                state.setSettings(
+                        start.getSettings().toBuilder().clearExcluded().addAllExcluded(excluded));
             }
             return;
         }
@@ -150,22 +158,24 @@ public record MirrorTransaction(int volume, MirrorRequest request, String caller
         }
     }
 
-    private static void remove(MirrorState.Builder state) {
-        require(
-                !MirrorRows.isBeingWritten(state.build()) || state.getBase().isEmpty(),
-                "this is the copy: keep its files with `keelfs mirror promote --force` first, or discard them with `keelfs volume remove`");
+    private void remove(MirrorState.Builder state) {
+        require(!is(state, MirrorRole.MIRROR_REHEARSAL), REHEARSING);
+        if (MirrorRows.isBeingWritten(state.build()) && !state.getBase().isEmpty()) {
+            inTurn(state, request.getRemove().getTurn(), is(state, MirrorRole.MIRROR_RESTORING));
+        }
         state.clear();
     }
 
     private void wish(MirrorState.Builder state) {
         MirrorWish wish = request.getWish();
         if (wish != MirrorWish.WISH_NONE) {
+            require(!is(state, MirrorRole.MIRROR_REHEARSAL), REHEARSING);
             require(!state.getBase().isEmpty(), "the first copy is not complete yet");
             require(
                     is(state, MirrorRole.MIRROR_COPY)
                             || (wish == MirrorWish.WISH_VERIFY
                                     && is(state, MirrorRole.MIRROR_SOURCE)),
-                    "a switch or a rehearsal is unfinished; see keelfs mirror status");
+                    "a switch is unfinished, and `keelfs mirror status` names its next step");
             FsException.require(
                     state.getWish() != MirrorWish.WISH_PROMOTE || state.getWish() == wish,
                     Errno.EBUSY,
@@ -179,9 +189,7 @@ public record MirrorTransaction(int volume, MirrorRequest request, String caller
     private void force(MirrorState.Builder state) {
         boolean rehearses = request.getForce().getRehearses();
         boolean isForced = is(state, MirrorRole.MIRROR_RESTORING) && !state.getRehearses();
-        require(
-                !is(state, MirrorRole.MIRROR_REHEARSAL),
-                "a rehearsal is running: `keelfs mirror demote` ends it, and discards its changes");
+        require(!is(state, MirrorRole.MIRROR_REHEARSAL), REHEARSING);
         if (MirrorRows.isOriginal(state.build())) {
             require(!rehearses, "only the copy can rehearse");
             if (is(state, MirrorRole.MIRROR_FROZEN)) {
@@ -243,6 +251,9 @@ public record MirrorTransaction(int volume, MirrorRequest request, String caller
                     .setHeardMs(nowMs);
         } else if (Math.abs(nowMs - state.getHeardMs()) > HEARD_MS) {
             state.setHeardMs(nowMs);
+        }
+        if (state.getPair() == 0) {
+            state.setCurrentMs(nowMs);
         }
         state.setPair(report.getPair()).setPeer(report.getPeer()).setActivity(report.getActivity());
         if (state.getInvited()) {

@@ -5,6 +5,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -13,6 +14,7 @@ import org.keelfs.model.IdRanges;
 import org.keelfs.model.SessionPrivileges;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.report.MirrorReport;
+import org.keelfs.schema.HostRow;
 import org.keelfs.schema.SnapshotRow;
 import org.keelfs.schema.Tables;
 import org.keelfs.schema.VolumeRow;
@@ -27,6 +29,9 @@ import org.keelfs.wire.proto.SnapshotProto.SnapshotRequest;
 public final class MirrorRows {
     /** Begins the account of each mirror process, and no other account. */
     public static final String ACCOUNT_PREFIX = "mirror-";
+
+    /** The snapshot that a copy shows until its first round is complete. */
+    public static final String BEFORE = MirrorReport.SNAPSHOT_PREFIX + "before";
 
     /** A mirror process that has not reported for so long loses its turn to another one. */
     public static final long SILENT_MS = 30_000;
@@ -52,14 +57,20 @@ public final class MirrorRows {
     /** The subjects of all certificates of this mirror's processes, as sessions have them. */
     public static Set<ByteString> agents(Tables tables, int volume) {
         MirrorState state = of(tables, volume);
-        return tables.users().hostsAfter("", Integer.MAX_VALUE).stream()
-                .filter(host -> isAgent(state, host.account()))
+        return agentNames(tables, state)
                 .map(
-                        host ->
+                        name ->
                                 ByteString.fromHex(
                                         PeerIdentity.subjectOf(
-                                                Role.CLIENT, host.name(), host.account())))
+                                                Role.CLIENT, name, state.getAccount())))
                 .collect(Collectors.toSet());
+    }
+
+    /** The names in all certificates of this mirror's processes. */
+    public static Stream<String> agentNames(Tables tables, MirrorState state) {
+        return tables.users().hostsAfter("", Integer.MAX_VALUE).stream()
+                .filter(host -> isAgent(state, host.account()))
+                .map(HostRow::name);
     }
 
     /** Whether the live tree may be in the middle of a round, and so must not be shown. */
@@ -105,7 +116,11 @@ public final class MirrorRows {
         MirrorState state = of(tables, volume);
         return isBeingWritten(state)
                         && tables.volume(volume) instanceof VolumeRow row
-                        && snapshot(tables, volume, state.getBase()) instanceof SnapshotRow base
+                        && snapshot(
+                                        tables,
+                                        volume,
+                                        state.getBase().isEmpty() ? BEFORE : state.getBase())
+                                instanceof SnapshotRow base
                 ? row.root().inSnapshot(base.number()).value()
                 : 0;
     }
