@@ -80,7 +80,8 @@ final class MirrorStream {
                 copy.fileSystem(),
                 MirrorSite.ROOT,
                 "/",
-                copy::sync,
+                // Like syncfs(2), this waits through an outage, and visits only the changed files.
+() -> copy.stack().vfs().finalFlush().syncAndReport(true),
                 new TransferReport(warnings, ProgressLine.HIDDEN),
                 () ->
                         Executors.newFixedThreadPool(
