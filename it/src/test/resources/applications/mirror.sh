@@ -52,8 +52,10 @@ guarded() {
     # An idle round takes no snapshot.
     local idle; idle=$(base a); sleep 3; is "$(base a)" "$idle"
     exits 0 second mirror promote "$N" --rehearse
+    attach b; echo junk | tee -a b/e/file b/e/empty/new >/dev/null; ln b/image b/e/other; mv b/after b/e; rm -r b/symlink; chmod 0 b/e/empty
     exits 8 first mirror verify "$N"; says rehearsal; exits 5 second mirror remove "$N"; says rehearsal
-    second mirror demote "$N"; second mirror remove "$N"; reports first 'no mirror any more'
+    second mirror demote "$N"; touch a/last; await '[ -e b/last ]'; second mirror verify "$N"
+    second mirror remove "$N"; reports first 'no mirror any more'
     touch a/writable; attach b; touch b/writable; [ -e b/after ]
 }
 

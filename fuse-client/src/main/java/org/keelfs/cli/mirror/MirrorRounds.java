@@ -41,6 +41,12 @@ final class MirrorRounds implements AutoCloseable {
             DateTimeFormatter.ofPattern("uuuu-MM-dd-HHmmss.SSS", Locale.ROOT)
                     .withZone(ZoneOffset.UTC);
 
+    /**
+     * New sessions begin after so many bytes, because each sync and snapshot costs time for every
+     * inode that a session has cached.
+     */
+    private static final long FRESH_BYTES = 8 << 20;
+
     /** A site, and the turn that this process has there. */
     record SiteTurn(MirrorSite site, long turn) {
         MirrorRequest.InTurn.Builder inTurn() {
@@ -56,6 +62,10 @@ final class MirrorRounds implements AutoCloseable {
     private volatile boolean isSending;
 
     private volatile @Nullable MirrorVerification verification;
+
+    /** What the open sessions have carried. */
+    private long sentBytes;
+
     private String lastFailure = "";
 
     /** A stream has failed twice in the same way, so the cause may be in its snapshot. */
@@ -136,6 +146,7 @@ final class MirrorRounds implements AutoCloseable {
             send(name, base, state.getSettings());
             var _ = copy().snapshots().create(name);
             step.setName(name);
+            sentBytes += stream.sentBytes();
             LOG.info(
                     "{} has {}: {} sent in {} ms. {}",
                     to.site.name(),
@@ -158,6 +169,9 @@ final class MirrorRounds implements AutoCloseable {
                                         step.setTurn(to.turn).setPolicy(policy).setHeld(held())));
         settle(step.clearPolicy().setLacks(committed.getLacks()));
         deleteOthers(all, step.getName());
+        if (sentBytes > FRESH_BYTES && held().isEmpty()) {
+            close();
+        }
     }
 
     private @Nullable String findBegun(ListSnapshotsReply all) throws IOException {
@@ -277,5 +291,6 @@ final class MirrorRounds implements AutoCloseable {
         Stream.of(copy, source).filter(Objects::nonNull).forEach(open -> open.stack().close());
         copy = null;
         source = null;
+        sentBytes = 0;
     }
 }

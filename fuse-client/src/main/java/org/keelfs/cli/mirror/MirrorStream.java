@@ -81,7 +81,7 @@ final class MirrorStream {
                 MirrorSite.ROOT,
                 "/",
                 // Like syncfs(2), this waits through an outage, and visits only the changed files.
-() -> copy.stack().vfs().finalFlush().syncAndReport(true),
+                () -> copy.stack().vfs().finalFlush().syncAndReport(true),
                 new TransferReport(warnings, ProgressLine.HIDDEN),
                 () ->
                         Executors.newFixedThreadPool(

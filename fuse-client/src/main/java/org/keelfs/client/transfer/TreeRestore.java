@@ -7,10 +7,12 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutorService;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -57,6 +59,9 @@ public final class TreeRestore implements AutoCloseable {
     private final Map<InodeId, List<LiveName>> links = new LinkedHashMap<>();
 
     private long removed;
+
+    /** The paths that may differ from the snapshot, and their ancestors. */
+    private Predicate<EntryPath> mayDiffer = _ -> true;
 
     private record DirectoryPair(Attributes old, InodeId live, EntryPath path) {}
 
@@ -117,6 +122,12 @@ public final class TreeRestore implements AutoCloseable {
                 .forEach(each -> report.attempt(each.path(), () -> finish(each)));
         files.setFlags(report);
         requireSnapshots();
+    }
+
+    /** Like {@link #run}, but visits only these paths, which must include their ancestors. */
+    void runAt(Set<EntryPath> changed) {
+        mayDiffer = changed::contains;
+        run();
     }
 
     private void renameBack() {
@@ -220,7 +231,8 @@ public final class TreeRestore implements AutoCloseable {
             forEachName(
                     pair.live(),
                     name -> {
-                        if (old.find(then, name) == null) {
+                        if (mayDiffer.test(pair.path().child(name))
+                                && old.find(then, name) == null) {
                             surplus.add(new LiveName(pair.live(), pair.path().child(name)));
                         }
                     });
@@ -233,6 +245,9 @@ public final class TreeRestore implements AutoCloseable {
                 then,
                 name -> {
                     EntryPath path = pair.path().child(name);
+                    if (!mayDiffer.test(path)) {
+                        return;
+                    }
                     report.attempt(
                             path,
                             () -> {
