@@ -393,6 +393,31 @@ final class PackageTest {
             keelfs fsck --deep
             """;
 
+    /** systemd runs a mirror to a second cluster on the same host. */
+    private static final String MIRROR =
+"""
+await() { for i in $(seq 90); do if "$@"; then return; fi; sleep 1; done; return 1; }
+has() { test "$(keelfs get file - --dir /second)" = "$1"; }
+dpkg -i /keelfs.deb
+mkdir /disk1
+keelfs cluster create --name prod --host 127.0.0.1 --node /disk1 --replicas 1
+keelfs status --wait-nodes 1 --timeout 60
+keelfs up --dir /second --base-port 24100 --nodes 1 --replicas 1
+echo one | keelfs put - file
+keelfs mirror invite main --dir /second | keelfs mirror add --token-file - --every 2s
+systemctl is-enabled keelfs-mirror@main
+await has one
+systemctl kill --signal KILL keelfs-mirror@main
+echo two | keelfs put - file
+await has two
+keelfs mirror promote main --dir /second
+keelfs mirror promote main --force
+keelfs mirror remove main
+if systemctl is-active keelfs-mirror@main || systemctl is-enabled keelfs-mirror@main; then exit 1; fi
+test ! -e /etc/keelfs/secret/mirrors/main
+keelfs down --dir /second
+""";
+
     @TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS)
     static Path directory;
 
@@ -421,7 +446,11 @@ final class PackageTest {
         Files.copy(
                 Path.of(System.getProperty("keelfs.older.package", built.strip())),
                 host.resolve("older.deb"));
-        Shell.bash(directory, Map.of(), "cp -a host upgraded && cp -a host repaired", PREPARE)
+        Shell.bash(
+                        directory,
+                        Map.of(),
+                        "for copy in upgraded repaired mirrored; do cp -a host $copy || exit; done",
+                        PREPARE)
                 .orThrow();
     }
 
@@ -441,6 +470,12 @@ final class PackageTest {
     void anUpgradeFailsNoCall() throws IOException {
         DebianHost.boot(directory.resolve("upgraded"), UPGRADE);
         Shell.bash(directory, Map.of(), "rm -rf --one-file-system upgraded", PREPARE).orThrow();
+    }
+
+    @Test
+    void systemdRunsAMirror() throws IOException {
+        DebianHost.boot(directory.resolve("mirrored"), MIRROR);
+        Shell.bash(directory, Map.of(), "rm -rf --one-file-system mirrored", PREPARE).orThrow();
     }
 
     @Test
