@@ -322,7 +322,8 @@ final class FailoverScenesTest {
         }
         assertTrue(reused >= 3, "slots were reused " + reused + " times");
         opened.values().forEach(Descriptor::close);
-        cluster.require("fsck");
+        // A write needs only a majority, so the third replica may still be catching up.
+        new ClusterWatch(run).await("a clean fsck", _ -> cluster.keelfs("fsck").exitCode() == 0);
     }
 
     private static void wrapToTheFirstSlot(VirtualProcess leader) {
