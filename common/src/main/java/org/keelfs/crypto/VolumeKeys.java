@@ -3,6 +3,7 @@ package org.keelfs.crypto;
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;
 import java.util.Arrays;
+import java.util.HexFormat;
 import javax.crypto.AEADBadTagException;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
@@ -109,6 +110,11 @@ public final class VolumeKeys {
             fetch.run();
         }
         return generation() > tried;
+    }
+
+    /** A name for the volume's directory in a disk cache. It never changes, and reveals no key. */
+    public String cacheName() {
+        return HexFormat.of().formatHex(derive(master, 0, Labels.of("keelfs cache name")), 0, 8);
     }
 
     /** Encrypts a short text under the newest generation, by AES-256-GCM with a random nonce. */

@@ -138,6 +138,13 @@ public enum Metric {
             "keelfs_mount_reads",
             "Reads in pieces of up to 1 MiB; hit: all bytes were cached or prefetched",
             "kind"),
+    MOUNT_DISK_READ(
+            "keelfs_mount_disk_cache_read_bytes",
+            "Bytes that the disk cache had (hit), or lacked (miss)",
+            "kind"),
+    MOUNT_DISK_CACHED("keelfs_mount_disk_cache_bytes", "Space that the disk cache takes"),
+    MOUNT_DISK_FAILING(
+            "keelfs_mount_disk_cache_failing", "1 while `keelfs cache status` names a problem"),
     MOUNT_CACHED("keelfs_mount_cached_bytes", "Decrypted sectors in memory, clean and dirty"),
     MOUNT_DIRTY("keelfs_mount_dirty_bytes", "Dirty bytes that wait for write-back"),
     QUORUM_ROUND(

@@ -63,6 +63,9 @@ public class ChunkSession {
      */
     private @Nullable BitSet writtenOnce;
 
+    /** Null from the start of a write until the next call of {@link #version}. */
+    private @Nullable ChunkVersion version;
+
     private static final class ReplicaView {
         final NodeId node;
         boolean sealed;
@@ -127,8 +130,9 @@ public class ChunkSession {
     /**
      * Creates the session for a chunk that is OPEN according to its layout.
      *
-     * @param before what the last writer, possibly this session, handed over; null for a reader. A
-     *     writer continues in an existing epoch only if every replica has all writes
+     * @param before what the last writer, possibly this session, handed over; for a reader only its
+     *     digest, or null. A writer continues in an existing epoch only if every replica has all
+     *     writes
      */
     public static ChunkSession joined(
             ChunkGrant grant, CounterSource counters, @Nullable WholeChunk before) {
@@ -159,6 +163,7 @@ public class ChunkSession {
     /** Records that a write is being sent for the first time. */
     public void onWriteStarted(SectorRun run, Timestamp timestamp, boolean hole) {
         written = true;
+        version = null;
         lastCounter = Math.max(lastCounter, timestamp.counter());
         sectorsWritten += run.count();
         // A replica that acknowledges the write is sealed.
@@ -420,6 +425,20 @@ public class ChunkSession {
      */
     public List<StampRun> unsettled(SectorRun run) {
         return unsettled.within(run);
+    }
+
+    /**
+     * Returns the same object until the next write begins. Returns null while a write is in flight
+     * or in doubt, in a SHARED epoch, and after the end of the epoch (R14).
+     */
+    public @Nullable ChunkVersion version() {
+        if (stale != 0 || inDoubt() || grant.mode() == Mode.SHARED) {
+            return null;
+        }
+        if (version == null) {
+            version = new ChunkVersion(digest);
+        }
+        return version;
     }
 
     // ---- handing over (R4) ----

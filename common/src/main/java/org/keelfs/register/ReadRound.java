@@ -116,6 +116,15 @@ public final class ReadRound extends AskingRound<ReadOutcome> {
         return new ReadRound(session, part, stamps, sources, FirstAsked.ALL, ReadLease.NONE, times);
     }
 
+    /** Like {@link #ofStamps}, but a valid lease replaces the majority, as for a read (R14). */
+    public static ReadRound ofLeasedStamps(
+            ChunkSession session, ReadPlan.RunPart part, ReadLease lease, RoundTimes times) {
+        var grant = session.grant();
+        var stamps = new RegisterRequest.Stamps(grant.chunk(), grant.epoch(), part.run());
+        return new ReadRound(
+                session, part.run(), stamps, part.sources(), FirstAsked.FEWEST, lease, times);
+    }
+
     @Override
     public void start(long nowNs, RoundEffects<ReadOutcome> out) {
         requests().ask(sources.get(nextSource++), question, nowNs, out);

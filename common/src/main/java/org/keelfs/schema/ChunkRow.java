@@ -192,6 +192,11 @@ public record ChunkRow(
         return with(freshEpoch, false, set, membersSince, references, null, 0, exposed);
     }
 
+    /** The hint, if the chunk is OPEN for readers, who may then rely on its digest (R14). */
+    public @Nullable Hint contents() {
+        return isFreezable() ? hint : null;
+    }
+
     /** Whether its epoch is SHARED (R8). */
     public boolean isShared() {
         return lastWriter == SHARED;

@@ -25,6 +25,7 @@ import org.keelfs.cli.files.LsCommand;
 import org.keelfs.cli.files.PutCommand;
 import org.keelfs.cli.mirror.MirrorCommand;
 import org.keelfs.cli.mount.BenchCommand;
+import org.keelfs.cli.mount.CacheCommand;
 import org.keelfs.cli.mount.JobCommand;
 import org.keelfs.cli.mount.MountCommand;
 import org.keelfs.cli.mount.NfsCommand;
@@ -61,6 +62,7 @@ import picocli.CommandLine.Command;
             MountCommand.class,
             UmountCommand.class,
             SyncCommand.class,
+            CacheCommand.class,
             ServerCommand.RunMetadataServer.class,
             ServerCommand.RunStorageNode.class,
             PkiCommand.class,

@@ -13,7 +13,7 @@ final class CommandGroups {
     private static final List<TaskGroup> GROUPS =
             List.of(
                     new TaskGroup("Set up a cluster", "cluster volume config"),
-                    new TaskGroup("Mount and export", "mount umount sync job nfs block csi"),
+                    new TaskGroup("Mount and export", "mount umount sync cache job nfs block csi"),
                     new TaskGroup("Use files without a mount", "put get ls batch export import"),
                     new TaskGroup("Log in", "login logout whoami"),
                     new TaskGroup(

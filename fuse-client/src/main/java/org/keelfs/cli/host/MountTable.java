@@ -8,6 +8,8 @@ import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.output.CliException;
@@ -61,9 +63,15 @@ public final class MountTable {
     }
 
     public static boolean isMountedBelow(Path dir) throws IOException {
+        return !pointsBelow(dir).isEmpty();
+    }
+
+    /** The mount points of all file systems within a directory, except the directory itself. */
+    public static Set<Path> pointsBelow(Path dir) throws IOException {
         return ListedMount.of("self").stream()
                 .map(mount -> Path.of(mount.point()))
-                .anyMatch(point -> point.startsWith(dir) && !point.equals(dir));
+                .filter(point -> point.startsWith(dir) && !point.equals(dir))
+                .collect(Collectors.toSet());
     }
 
     /**

@@ -221,6 +221,7 @@ public final class MountCommand implements Callable<Integer> {
         }
         Path mountPoint = replacesDeadMount ? named : freeMountPoint(named);
         MountConfig concluded = prepare(settings(mountPoint).conclude());
+        requireLocalCache(concluded, mountPoint);
         BootWaits.awaitClock(concluded.cert());
         if (!replacesDeadMount) {
             leaveContainersToOldProcess(mountPoint, concluded.stateDir());
@@ -242,6 +243,17 @@ public final class MountCommand implements Callable<Integer> {
                         exportAgain(mountPoint);
                     }
                 });
+    }
+
+    /** Does not access the directory, because a cache disk that hangs must not stop the mount. */
+    private static void requireLocalCache(MountConfig config, Path mountPoint) throws IOException {
+        Path cache = Path.of(config.cacheDir()).normalize();
+        if (cache.isAbsolute()
+                && (cache.startsWith(mountPoint) || MountTable.volumeAt(cache) != null)) {
+            throw new CliException(
+                    ExitCode.USAGE,
+                    "cache-dir must be on a local disk, but " + cache + " is on Keelfs");
+        }
     }
 
     private static void leaveContainersToOldProcess(Path mountPoint, Path stateDir)

@@ -20,6 +20,8 @@ import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.buffer.BufferPool;
+import org.keelfs.client.disk.CachedChunks;
+import org.keelfs.client.disk.DiskCache;
 import org.keelfs.client.pack.PackReader;
 import org.keelfs.client.quorum.ChunkIo;
 import org.keelfs.client.restart.SharedPages;
@@ -60,6 +62,7 @@ public final class BufferedFileData implements FileData, AutoCloseable {
     private final WriteBuffer writeBuffer;
     private final RangeEraser eraser;
     private final DataSeeker seeker;
+    private final @Nullable CacheControl cacheControl;
     private final SharedSectors shared;
     private final DataStatistics statistics;
     private final ScheduledFuture<?> ticker;
@@ -89,6 +92,7 @@ public final class BufferedFileData implements FileData, AutoCloseable {
      * @param workers starts a virtual thread for each task; tasks may block
      * @param timer runs the short periodic ticks
      * @param memory holds the pages, so that the dirty ones outlive this process
+     * @param disk null if the mount has no disk cache
      */
     public BufferedFileData(
             DataConfig config,
@@ -97,7 +101,8 @@ public final class BufferedFileData implements FileData, AutoCloseable {
             Predicate<InodeId> placeable,
             Executor workers,
             ScheduledExecutorService timer,
-            SharedPages memory) {
+            SharedPages memory,
+            @Nullable DiskCache disk) {
         this.config = config;
         this.io = io;
         var pool = new PagePool(config.pagesMax(), memory);
@@ -106,7 +111,8 @@ public final class BufferedFileData implements FileData, AutoCloseable {
         this.parts =
                 new DataParts(
                         io,
-                        new PackReader(io, keys, workers),
+                        new CachedChunks(io, disk, keys),
+                        new PackReader(io, keys, workers, disk),
                         new ChunkKeys(keys),
                         new SectorCipher(),
                         new CleanCache(pool),
@@ -130,6 +136,7 @@ public final class BufferedFileData implements FileData, AutoCloseable {
         var chunks = new ChunkMap(parts);
         this.eraser = new RangeEraser(parts, chunks, fetcher, writeBuffer, dirtyPermits);
         this.seeker = new DataSeeker(parts, chunks);
+        this.cacheControl = disk == null ? null : new CacheControl(parts, disk);
         this.shared = new SharedSectors(io, parts.keys(), parts.packs(), config.chunkBytes());
         long tickMs = Math.max(1, Math.min(TICK_MS, config.dirtyAgeMs() / 4));
         this.ticker =
@@ -139,6 +146,11 @@ public final class BufferedFileData implements FileData, AutoCloseable {
     @Override
     public SharedSectors shared() {
         return shared;
+    }
+
+    @Override
+    public @Nullable CacheControl diskCache() {
+        return cacheControl;
     }
 
     /** Takes over the dirty pages of the previous process. Runs before the cache is used. */

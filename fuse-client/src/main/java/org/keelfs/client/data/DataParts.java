@@ -5,6 +5,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import org.keelfs.base.Deadlines;
 import org.keelfs.buffer.BufferPool;
+import org.keelfs.client.disk.CachedChunks;
 import org.keelfs.client.pack.PackReader;
 import org.keelfs.client.quorum.ChunkIo;
 import org.keelfs.crypto.SectorCipher;
@@ -18,6 +19,7 @@ import org.keelfs.crypto.SectorCipher;
  */
 record DataParts(
         ChunkIo io,
+        CachedChunks cached,
         PackReader packs,
         ChunkKeys keys,
         SectorCipher cipher,

@@ -51,6 +51,9 @@ public interface FileData {
     /** Returns the data path for files under a DIRECT lease, which bypasses all buffers. */
     SharedSectors shared();
 
+    /** Returns null if the mount has no cache on its disk. */
+    @Nullable CacheControl diskCache();
+
     /**
      * Makes everything written before this call durable at a majority of replicas. Throws the
      * failure of a write-back whose data is still in doubt or lost, unless {@link #markDeleted} was

@@ -18,6 +18,7 @@ import org.keelfs.client.restart.MountRecord;
  *     with a trial session, which shows that its settings and keys work. {@link SessionTakeover}
  *     later replaces that session.
  * @param hearsSync whether the client is told when everything has to be stored, as by sync(2)
+ * @param cachesOnDisk whether the setting cache-dir applies
  */
 public record AdapterParts(
         Activity activity,
@@ -25,7 +26,8 @@ public record AdapterParts(
         Jobs jobs,
         MountRecord record,
         boolean isSuccessor,
-        BooleanSupplier hearsSync) {
+        BooleanSupplier hearsSync,
+        boolean cachesOnDisk) {
 
     /** For a client that serves no kernel. */
     static AdapterParts none() {
@@ -35,6 +37,7 @@ public record AdapterParts(
                 Jobs.none(),
                 MountRecord.NONE,
                 false,
-                () -> true);
+                () -> true,
+                false);
     }
 }

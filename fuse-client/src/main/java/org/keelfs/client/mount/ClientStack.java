@@ -35,6 +35,7 @@ import org.keelfs.client.block.BlockDevices;
 import org.keelfs.client.block.BlockParts;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.data.BufferedFileData;
+import org.keelfs.client.disk.DiskCache;
 import org.keelfs.client.job.Jobs;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.client.lock.FileLocks;
@@ -212,14 +213,21 @@ public final class ClientStack implements AutoCloseable {
                 new ChunkIo(
                         quorum, new SessionLayouts(session, leases, names), nodes, timer, blocking);
         closers.push(io::close);
-        this.data = newData(io, names, timeoutMs);
+        DiskCache disk =
+                adapter.cachesOnDisk() ? DiskCaches.open(config, keys, closers::push) : null;
+        this.data = newData(io, names, timeoutMs, disk);
         closers.push(data::close);
         this.resumeGate = new ResumeGate(nodes, data);
         Activity activity = adapter.activity();
         this.inspector = newInspector(directory, activity, io);
         this.meters =
                 MountMetrics.of(
-                        transport.statistics(), data.statistics(), io.rounds(), nodes, activity);
+                        transport.statistics(),
+                        data.statistics(),
+                        io.rounds(),
+                        nodes,
+                        activity,
+                        disk);
         this.vfs = newVfs(names, io, adapter);
         this.checked = new CheckedFileSystem(vfs, session);
         this.shownSnapshot = followShownSnapshot(kind);
@@ -261,7 +269,8 @@ public final class ClientStack implements AutoCloseable {
                         () -> config.storesAtClose(adapter.hearsSync().getAsBoolean()),
                         adapter.jobs(),
                         adapter.record(),
-                        new Repacker(io, keeper.keys(), new SessionPacks(session), blocking));
+                        new Repacker(io, keeper.keys(), new SessionPacks(session), blocking),
+                        Host.ownId("unix:uid"));
         return new Vfs(
                 session,
                 leases,
@@ -378,7 +387,8 @@ public final class ClientStack implements AutoCloseable {
         }
     }
 
-    private BufferedFileData newData(ChunkIo io, NamespaceWriter names, long timeoutMs) {
+    private BufferedFileData newData(
+            ChunkIo io, NamespaceWriter names, long timeoutMs, @Nullable DiskCache disk) {
         return new BufferedFileData(
                 config.dataPath(session.volume().getChunkBytes(), timeoutMs),
                 io,
@@ -386,7 +396,8 @@ public final class ClientStack implements AutoCloseable {
                 inode -> !takeover.isRestoring() && names.areTruncationsKnownElseSend(inode),
                 blocking,
                 timer,
-                session.record().pages());
+                session.record().pages(),
+                disk);
     }
 
     /**

@@ -119,7 +119,8 @@ public final class Mount {
                         jobs,
                         record,
                         isSuccessor,
-                        () -> adapter.obstacleToSync().isEmpty());
+                        () -> adapter.obstacleToSync().isEmpty(),
+                        true);
         this.stack = ClientStack.open(config, ClientKind.DAEMON, dir.toString(), parts);
         this.lostAndFound = new LostAndFound(stack, kernel, config.stateDir());
         this.spools = new SpoolRestorer(config, dir, stack, lostAndFound);

@@ -64,6 +64,18 @@ public record MountConfig(
                 long cleanCacheBytes,
         @Setting(
                         doc =
+                                "Directory on a local disk in which a mount keeps what it has read, encrypted; empty: no such cache",
+                        value = "")
+                String cacheDir,
+        @Setting(
+                        doc =
+                                "Space for the volume in cache-dir; a tenth of the disk always stays free; auto: half of the disk",
+                        value = Setting.AUTO,
+                        min = 128L << 20,
+                        max = 1L << 50)
+                long cacheSizeBytes,
+        @Setting(
+                        doc =
                                 "Read-ahead of the kernel; needs root, 0M keeps the"
                                         + " system's setting. A page fault on an uncached mapped page"
                                         + " causes a read of this size",
@@ -183,6 +195,13 @@ public record MountConfig(
     private static final long INODE_BYTES = 1_000;
 
     public MountConfig {
+        if (!cacheDir.isEmpty() && !cacheDir.startsWith("/")) {
+            throw new IllegalArgumentException(
+                    "cache-dir must be an absolute path, not '" + cacheDir + "'");
+        }
+        if (cacheDir.isEmpty() && cacheSizeBytes != 0) {
+            throw new IllegalArgumentException("cache-size needs cache-dir");
+        }
         noatime &= !strictatime;
         long heap = heapMib == 0 ? HeapLimit.bytes() : (long) heapMib << 20;
         writeBufferBytes =

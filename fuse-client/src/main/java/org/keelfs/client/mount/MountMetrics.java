@@ -13,9 +13,11 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.client.activity.Activity;
 import org.keelfs.client.data.DataStatistics;
+import org.keelfs.client.disk.DiskCache;
 import org.keelfs.client.quorum.Distance;
 import org.keelfs.client.quorum.NodeConnections;
 import org.keelfs.client.quorum.RoundStatistics;
@@ -82,7 +84,8 @@ final class MountMetrics {
             DataStatistics data,
             RoundStatistics rounds,
             NodeConnections nodes,
-            Activity activity) {
+            Activity activity,
+            @Nullable DiskCache disk) {
         var meters = new Meters();
         RpcMetrics.register(rpc, meters);
         meters.counters(
@@ -93,6 +96,19 @@ final class MountMetrics {
                                 nodes.relay()::relayedBytes,
                                 "resent",
                                 nodes.relay()::resentBytes)));
+        if (disk != null) {
+            meters.gauge(Metric.MOUNT_DISK_CACHED, () -> disk.status().usedBytes());
+            meters.gauge(
+                    Metric.MOUNT_DISK_FAILING, () -> disk.status().problem().isEmpty() ? 0 : 1);
+            meters.counters(
+                    Metric.MOUNT_DISK_READ,
+                    Meters.of(
+                            Map.of(
+                                    "hit",
+                                    () -> disk.status().hitBytes(),
+                                    "miss",
+                                    () -> disk.status().missedBytes())));
+        }
         meters.gauge(Metric.MOUNT_DIRTY, data::dirtyBytes);
         meters.gauge(Metric.MOUNT_CACHED, data::cachedBytes);
         meters.counters(

@@ -231,7 +231,8 @@ final class SpoolRestorer {
                         new Jobs(ProcessTable.NONE, "", image.record),
                         image.record,
                         true,
-                        () -> true);
+                        () -> true,
+                        false);
         ClientStack client =
                 ClientStack.open(config, ClientKind.DAEMON, mountPoint.toString(), adapter);
         Facts facts;

@@ -3,9 +3,11 @@ package org.keelfs.client.pack;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
+import org.keelfs.client.disk.DiskCache;
 import org.keelfs.client.quorum.FragmentIo;
 import org.keelfs.crypto.SectorCipher;
 import org.keelfs.crypto.VolumeKeys;
@@ -14,8 +16,14 @@ import org.keelfs.crypto.VolumeKeys;
  * Objects that the classes of this package share.
  *
  * @param workers starts a virtual thread for each task
+ * @param disk null if reads bypass the disk cache
  */
-record PackParts(FragmentIo io, VolumeKeys keys, SectorCipher cipher, Executor workers) {
+record PackParts(
+        FragmentIo io,
+        VolumeKeys keys,
+        SectorCipher cipher,
+        Executor workers,
+        @Nullable DiskCache disk) {
     /**
      * Waits for a future that is certain to complete, and returns its result. Fails with EINTR if
      * interrupted.

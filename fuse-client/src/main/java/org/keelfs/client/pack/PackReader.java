@@ -1,15 +1,21 @@
 package org.keelfs.client.pack;
 
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.lang.foreign.Arena;
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;
 import java.util.BitSet;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.base.BoundedMap;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.client.disk.CacheCount;
+import org.keelfs.client.disk.DiskCache;
 import org.keelfs.client.quorum.ChunkIo;
 import org.keelfs.client.quorum.OpenChunk;
 import org.keelfs.client.quorum.RepackedException;
@@ -59,8 +65,13 @@ public final class PackReader {
      * @param workers starts a virtual thread for each task
      */
     public PackReader(ChunkIo io, VolumeKeys keys, Executor workers) {
+        this(io, keys, workers, null);
+    }
+
+    /** Creates a reader that uses the disk cache, unless that is null. */
+    public PackReader(ChunkIo io, VolumeKeys keys, Executor workers, @Nullable DiskCache disk) {
         this.io = io;
-        this.parts = new PackParts(io.fragments(), keys, new SectorCipher(), workers);
+        this.parts = new PackParts(io.fragments(), keys, new SectorCipher(), workers, disk);
     }
 
     PackParts parts() {
@@ -103,6 +114,33 @@ public final class PackReader {
     /** The sectors of the pack that have data, in a new set. */
     public BitSet data(ChunkPosition at, long pack) {
         return open(at, pack).index().data();
+    }
+
+    /**
+     * Counts how many of these sectors of the pack's stream are in the disk cache, and fetches the
+     * others if asked.
+     */
+    public CacheCount count(ChunkPosition at, long pack, int first, int end, boolean fetches)
+            throws IOException {
+        OpenPack opened = open(at, pack);
+        var cached = new CachedStream(opened, Objects.requireNonNull(parts.disk()), true);
+        int stop = Math.min(end, opened.row().form().stripes().streamSectors());
+        CacheCount count = CacheCount.NONE;
+        for (int from = first; from < stop; from += PIECE_SECTORS) {
+            var run = SectorRun.between(from, Math.min(stop, from + PIECE_SECTORS));
+            int missing = cached.countMissing(run);
+            if (fetches && missing > 0) {
+                try (Arena arena = Arena.ofConfined()) {
+                    new StripeReader(opened, StripeReader.ANY, cached)
+                            .read(run, arena.allocate((long) run.count() * SECTOR).asByteBuffer());
+                } catch (UncheckedIOException e) {
+                    throw new IOException(e.getMessage(), e);
+                }
+                missing = 0;
+            }
+            count = count.plus(CacheCount.ofSectors(run.count(), run.count() - missing));
+        }
+        return count;
     }
 
     /** Passes those of the requested sectors that have data to the sink. The others are holes. */

@@ -7,9 +7,11 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Poll;
+import org.keelfs.client.disk.DiskCache;
 import org.keelfs.client.pack.FragmentReads.FragmentRows;
 import org.keelfs.client.quorum.FragmentIo;
 import org.keelfs.crypto.DamagedSectorException;
@@ -61,6 +63,7 @@ final class StripeReader {
     private final int k;
     private final boolean isCheck;
     private final int allowed;
+    private final @Nullable CachedStream cached;
     private int failed;
 
     /**
@@ -70,6 +73,16 @@ final class StripeReader {
      *     first erasure
      */
     StripeReader(OpenPack pack, int only) {
+        this(
+                pack,
+                only,
+                only == ANY && pack.parts().disk() instanceof DiskCache disk
+                        ? new CachedStream(pack, disk, false)
+                        : null);
+    }
+
+    StripeReader(OpenPack pack, int only, @Nullable CachedStream cached) {
+        this.cached = cached;
         this.pack = pack;
         this.io = pack.parts().io();
         this.stripes = pack.row().form().stripes();
@@ -98,7 +111,9 @@ final class StripeReader {
      * @param run 400 sectors at most, so that the rows of a fragment fit a frame
      */
     void read(SectorRun run, ByteBuffer plain) {
-        read(new Wanted(run, plain), io.deadlines().next());
+        if (cached == null || !cached.read(run, plain)) {
+            read(new Wanted(run, plain), io.deadlines().next());
+        }
     }
 
     private void read(Wanted wanted, long deadlineNs) {
@@ -276,24 +291,35 @@ final class StripeReader {
         }
     }
 
-    /** Returns the fragment of the first sector with a wrong tag, or -1. */
+    /**
+     * Returns the fragment of the first sector with a wrong tag, or caches the run and returns -1.
+     */
     private int decrypt(Map<Integer, FragmentRows> fragments, Wanted wanted) {
         try (SectorCipher.Pass pass = pack.begin(pack.parts().keys().master())) {
             for (int sector = wanted.run.first(); sector < wanted.run.end(); sector++) {
-                FragmentRows rows =
-                        Objects.requireNonNull(fragments.get(stripes.fragmentOf(sector)));
                 try {
                     pass.decrypt(
                             sector,
-                            rows.bytes(),
-                            (stripes.rowOf(sector) - rows.first()) * Payload.STORED_SECTOR_BYTES,
+                            stored(fragments, sector),
+                            0,
                             wanted.plain,
                             (sector - wanted.run.first()) * SECTOR);
                 } catch (DamagedSectorException _) {
                     return stripes.fragmentOf(sector);
                 }
             }
-            return -1;
         }
+        if (cached != null) {
+            cached.store(wanted.run, sector -> stored(fragments, sector));
+        }
+        return -1;
+    }
+
+    private ByteBuffer stored(Map<Integer, FragmentRows> fragments, int sector) {
+        FragmentRows rows = Objects.requireNonNull(fragments.get(stripes.fragmentOf(sector)));
+        return rows.bytes()
+                .slice(
+                        (stripes.rowOf(sector) - rows.first()) * Payload.STORED_SECTOR_BYTES,
+                        Payload.STORED_SECTOR_BYTES);
     }
 }

@@ -30,6 +30,7 @@ import org.keelfs.model.NodeId;
 import org.keelfs.model.SectorRun;
 import org.keelfs.model.Timestamp;
 import org.keelfs.register.ChunkGrant;
+import org.keelfs.register.ChunkVersion;
 import org.keelfs.register.QuorumLost;
 import org.keelfs.register.ReadOutcome;
 import org.keelfs.register.ReadPlan;
@@ -506,6 +507,42 @@ public final class ChunkIo implements AutoCloseable {
     /** Reads a run. Uses replicas in {@code avoid} only when no other replica can serve it. */
     public CompletableFuture<ReadValues> read(OpenChunk chunk, SectorRun run, List<NodeId> avoid) {
         return reader.read(chunk, run, avoid, this::reopen);
+    }
+
+    /**
+     * Returns the chunk's version while the conditions of R13 hold, and otherwise null. Whatever
+     * arrives between two calls that return the same version is of that version.
+     */
+    public @Nullable ChunkVersion version(OpenChunk chunk) {
+        ChunkVersion version = chunk.version();
+        return isLeased(chunk) ? version : null;
+    }
+
+    /**
+     * Like {@link #stamps}, but asks one replica, and makes one short attempt. The result is null
+     * if that fails.
+     */
+    public CompletableFuture<@Nullable List<StampRun>> tryStamps(OpenChunk chunk, SectorRun range) {
+        ReadPlan plan;
+        synchronized (chunk) {
+            plan = chunk.session().sourcesOf(range);
+        }
+        if (!(plan instanceof ReadPlan.Ask(var parts)) || parts.size() != 1) {
+            return CompletableFuture.completedFuture(null);
+        }
+        var round =
+                ReadRound.ofLeasedStamps(
+                        chunk.session(),
+                        new ReadPlan.RunPart(
+                                range,
+                                nodes.order(parts.getFirst().sources(), (int) chunk.id().value())),
+                        () -> isLeased(chunk),
+                        opener.times(config.hedgeMs(), 2 * config.hedgeMs()));
+        return new RoundDriver<>(chunk, round)
+                .start()
+                .<@Nullable List<StampRun>>handle(
+                        (outcome, _) ->
+                                outcome instanceof ReadOutcome.Written(var stamps) ? stamps : null);
     }
 
     /** The written runs with their timestamps, ascending, holes included. */

@@ -27,6 +27,7 @@ import org.keelfs.register.ChunkGrant;
 import org.keelfs.register.ChunkSession;
 import org.keelfs.register.CopySeal;
 import org.keelfs.register.CounterSource;
+import org.keelfs.register.Digest;
 import org.keelfs.register.Hint;
 import org.keelfs.register.QuorumLost;
 import org.keelfs.register.RoundTimes;
@@ -409,6 +410,11 @@ final class ChunkOpener {
             // that knowledge. No other session is in the way, so a pause would not help.
             again(opening, "this session lost what it knew of the epoch", grant.epoch(), 0);
         } else {
+            if (grant.mode() == ChunkGrant.Mode.READ) {
+                Digest digest =
+                        layout.hasHint() ? RegisterCodec.decode(layout.getHint()).digest() : null;
+                before = WholeChunk.forReaders(grant.chunk(), grant.epoch(), digest);
+            }
             chunk.open(ChunkSession.joined(grant, counters, before));
             opening.state.opened(opening.result, chunk);
         }

@@ -177,7 +177,8 @@ final class ChunkReader {
         }
 
         private ReadValues empty() {
-            return new ReadValues(chunk.grant().set().nodes().getFirst(), List.of(), List.of());
+            return new ReadValues(
+                    chunk.grant().set().nodes().getFirst(), List.of(), () -> {}, false);
         }
 
         private ReadPlan plan() {
@@ -312,7 +313,9 @@ final class ChunkReader {
                     }
                 }
             }
-            return result.complete(new ReadValues(source, values, drivers));
+            return result.complete(
+                    new ReadValues(
+                            source, values, () -> drivers.forEach(RoundDriver::release), false));
         }
 
         /**

@@ -29,6 +29,7 @@ import org.keelfs.model.NodeId;
 import org.keelfs.model.SectorRun;
 import org.keelfs.register.ChunkGrant;
 import org.keelfs.register.ChunkSession;
+import org.keelfs.register.ChunkVersion;
 import org.keelfs.register.StampRun;
 import org.keelfs.register.WholeChunk;
 import org.keelfs.wire.proto.MetadataProto.Layout;
@@ -83,6 +84,10 @@ public class OpenChunk {
     private volatile boolean forgotten;
 
     private volatile boolean closed;
+
+    /** When the last write began, or 0. */
+    @GuardedBy("this")
+    private long writtenNs;
 
     /** Runs of writes in flight. */
     @GuardedBy("this")
@@ -283,6 +288,7 @@ public class OpenChunk {
             return false;
         }
         writing.add(run);
+        writtenNs = System.nanoTime() | 1;
         long sectors = session().sectorsWritten() + run.count();
         if (sectors >= shared.config().epochSectorsMax()) {
             endEpoch();
@@ -341,6 +347,16 @@ public class OpenChunk {
             endEpoch();
         }
         return session().stale();
+    }
+
+    /** See {@link ChunkSession#version}. */
+    synchronized @Nullable ChunkVersion version() {
+        return stale() == 0 ? session().version() : null;
+    }
+
+    /** Whether this mount has begun a write to the chunk within this time. */
+    public final synchronized boolean wasWrittenWithin(long ns) {
+        return writtenNs != 0 && System.nanoTime() - writtenNs < ns;
     }
 
     /** Whether a snapshot may have the chunk by now. No write must begin then. */

@@ -13,10 +13,12 @@ import org.keelfs.client.restart.MountRecord;
  * @param jobs identifies the job of each caller, and whether it is stopped
  * @param record keeps what a successor of this process needs to know
  * @param truncated is told of each chunk that a truncation has shortened
+ * @param owner the user who runs the mount
  */
 public record VfsOptions(
         AtimePolicy atimePolicy,
         BooleanSupplier syncClose,
         Jobs jobs,
         MountRecord record,
-        TruncatedChunks truncated) {}
+        TruncatedChunks truncated,
+        int owner) {}

@@ -1,7 +1,9 @@
 package org.keelfs.fuse.kernel;
 
+import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.util.Arrays;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 
@@ -13,6 +15,8 @@ public final class MountQuestions {
     /** XATTR_SIZE_MAX of Linux. */
     private static final int ANSWER_BYTES_MAX = 64 * 1024;
 
+    private static final int SHORT_BYTES_MAX = 2048;
+
     private MountQuestions() {}
 
     /**
@@ -23,13 +27,8 @@ public final class MountQuestions {
      * @throws FsException if the directory does not provide it
      */
     public static String ask(Path mountPoint, String question) {
-        var answer = new NativeBuffer(ANSWER_BYTES_MAX);
-        long bytes =
-                Libc.CALLS.getxattr(
-                        mountPoint.toString(),
-                        question,
-                        answer.address(0, ANSWER_BYTES_MAX),
-                        ANSWER_BYTES_MAX);
+        var answer = new byte[ANSWER_BYTES_MAX];
+        long bytes = Libc.CALLS.getxattr(bytesOf(mountPoint), question, answer, answer.length);
         if (bytes < 0) {
             Errno errno = Errno.of(Libc.errno());
             String why =
@@ -38,8 +37,33 @@ public final class MountQuestions {
                             : Libc.error();
             throw new FsException(errno, "%s does not respond: %s".formatted(mountPoint, why));
         }
-        var text = new byte[(int) bytes];
-        answer.bytes().get(0, text);
-        return new String(text, StandardCharsets.UTF_8);
+        return new String(answer, 0, (int) bytes, StandardCharsets.UTF_8);
+    }
+
+    /**
+     * Like {@link #ask}, for any file and a short answer.
+     *
+     * @throws FsException with the errno of getxattr(2), and its text as the message
+     */
+    public static byte[] askAbout(Path file, String question) {
+        var answer = new byte[SHORT_BYTES_MAX];
+        long bytes = Libc.CALLS.getxattr(bytesOf(file), question, answer, answer.length);
+        if (bytes < 0) {
+            throw new FsException(Errno.of(Libc.errno()), Libc.error());
+        }
+        return Arrays.copyOf(answer, (int) bytes);
+    }
+
+    /**
+     * The path as C needs it. Its text would lose names that are not UTF-8, but its URI does not.
+     */
+    private static byte[] bytesOf(Path path) {
+        String text = path.toString();
+        return text.indexOf('\uFFFD') < 0
+                ? (text + "\0").getBytes(StandardCharsets.UTF_8)
+                : URLDecoder.decode(
+                                path.toUri().getRawPath().replace("+", "%2B") + "%00",
+                                StandardCharsets.ISO_8859_1)
+                        .getBytes(StandardCharsets.ISO_8859_1);
     }
 }

@@ -3,6 +3,8 @@ package org.keelfs.client.data;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.client.disk.DiskCache;
 import org.keelfs.client.quorum.ChunkIo;
 import org.keelfs.client.quorum.MemoryCluster;
 import org.keelfs.client.quorum.QuorumConfig;
@@ -32,6 +34,10 @@ public final class TestMounts implements AutoCloseable {
     }
 
     BufferedFileData mount(QuorumConfig quorum, DataConfig config) {
+        return mount(quorum, config, null);
+    }
+
+    BufferedFileData mount(QuorumConfig quorum, DataConfig config, @Nullable DiskCache disk) {
         ChunkIo connected = cluster.mount(quorum);
         var data =
                 new BufferedFileData(
@@ -41,7 +47,8 @@ public final class TestMounts implements AutoCloseable {
                         inode -> !inode.equals(cluster.lateFile) || cluster.lateFileKnown.isDone(),
                         cluster.workers,
                         cluster.timer,
-                        MountRecord.NONE.pages());
+                        MountRecord.NONE.pages(),
+                        disk);
         clients.add(connected);
         mounts.add(data);
         return data;

@@ -14,6 +14,7 @@ import org.keelfs.base.Deadlines;
 import org.keelfs.base.FsException;
 import org.keelfs.base.TransferProgress;
 import org.keelfs.buffer.BufferPool;
+import org.keelfs.client.disk.CachedChunks;
 import org.keelfs.client.pack.PackReader;
 import org.keelfs.client.quorum.ChunkIo;
 import org.keelfs.client.quorum.MemoryCluster;
@@ -44,6 +45,7 @@ class WriteBufferTest {
         var parts =
                 new DataParts(
                         clients,
+                        new CachedChunks(clients, null, VolumeKeys.of(MasterKey.random())),
                         new PackReader(clients, VolumeKeys.of(MasterKey.random()), Runnable::run),
                         new ChunkKeys(VolumeKeys.of(MasterKey.random())),
                         new SectorCipher(),

@@ -74,7 +74,8 @@ final class OneMount implements AutoCloseable {
                                 () -> false,
                                 Jobs.none(),
                                 MountRecord.NONE,
-                                (_, _, _, _) -> {}),
+                                (_, _, _, _) -> {},
+                                0),
                         server.threads,
                         kernel);
     }

@@ -293,6 +293,7 @@ final class ArchitectureTest {
                     "lock",
                     "job",
                     "restart",
+                    "disk",
                     "namespace");
             check(
                     noClasses()
@@ -407,7 +408,8 @@ final class ArchitectureTest {
 
         @Test
         void encryptedNamesAndPacksNeedLittle() {
-            clientPackageUses("pack", "api", "quorum");
+            clientPackageUses("pack", "api", "quorum", "disk");
+            clientPackageUses("disk", "quorum");
             clientPackageUses("names", "api");
         }
 
@@ -425,6 +427,7 @@ final class ArchitectureTest {
         void dataGoesThroughTheQuorumEncrypted() {
             uses(
                     "client.data",
+                    "client.disk",
                     "client.quorum",
                     "client.pack",
                     "client.restart",

@@ -550,8 +550,8 @@ public final class Layouts {
                                 row.isFrozen()
                                         || want.getFreeze()
                                         || (!writable && isInSnapshot(want)));
-        if (hint != null) {
-            layout.setHint(CapabilityIssuer.encode(hint));
+        if ((row.opened() ? row.contents() : hint) instanceof Hint told) {
+            layout.setHint(CapabilityIssuer.encode(told));
         }
         if (answer.before() != null) {
             layout.setBefore(RegisterCodec.encode(answer.before()));

@@ -157,7 +157,8 @@ final class MountProcesses {
                         jobs,
                         record,
                         isSuccessor,
-                        () -> !settings.syncfs().equals("off")));
+                        () -> !settings.syncfs().equals("off"),
+                        true));
     }
 
     private void startLostAndFound(Daemon daemon) throws ReflectiveOperationException {

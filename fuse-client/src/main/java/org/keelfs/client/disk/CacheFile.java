@@ -1,0 +1,175 @@
+package org.keelfs.client.disk;
+
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.Arrays;
+import org.keelfs.model.Payload;
+import org.keelfs.model.SectorRun;
+import org.keelfs.model.Timestamp;
+import org.keelfs.register.SectorHash;
+
+/**
+ * The cached sectors of one chunk. Sectors are appended in the order of their arrival, and the file
+ * is never synced. Whatever is missing reads as zeros. Confined to one thread.
+ *
+ * <pre>
+ * offset    size
+ *      0       2  length of the list
+ *      2   3,070  the list: the chunk's timestamps, encrypted ({@link StampLists})
+ *  3,072  66,560  the table: for each sector 0, or 16 bits of a hash of its timestamp and its slot
+ * 69,632   4,128  each slot: a stored sector. The first slot has the number 1
+ * </pre>
+ */
+final class CacheFile implements Closeable {
+    static final int SLOT_BYTES = Payload.STORED_SECTOR_BYTES;
+
+    /** What a file takes besides its slots. The rest of the table is usually a hole. */
+    static final int OVERHEAD_BYTES = 8 << 10;
+
+    private static final int TABLE_AT = 3_072;
+    private static final int SLOTS_AT = 69_632;
+
+    /** A file that would get more slots is emptied, because half of them are outdated. */
+    private static final int SLOTS_MAX = 2 * (SLOTS_AT - TABLE_AT) / Integer.BYTES;
+
+    private static final int SLOT_MASK = 0xffff;
+
+    private final FileChannel channel;
+
+    private CacheFile(FileChannel channel) {
+        this.channel = channel;
+    }
+
+    static CacheFile toRead(Path path) throws IOException {
+        return new CacheFile(FileChannel.open(path, LinkOption.NOFOLLOW_LINKS));
+    }
+
+    /** Creates the file if need be. */
+    static CacheFile toWrite(Path path) throws IOException {
+        return new CacheFile(
+                FileChannel.open(
+                        path,
+                        StandardOpenOption.READ,
+                        StandardOpenOption.WRITE,
+                        StandardOpenOption.CREATE,
+                        LinkOption.NOFOLLOW_LINKS));
+    }
+
+    /** The space that a file of this length takes. */
+    static long spaceOf(long length) {
+        return Math.max(0, length - SLOTS_AT) + OVERHEAD_BYTES;
+    }
+
+    long space() throws IOException {
+        return spaceOf(channel.size());
+    }
+
+    /**
+     * Whether an entry of the table claims the timestamp with this hash. Only the sector's tag
+     * proves it.
+     */
+    static boolean matches(int entry, int hash) {
+        return entry != 0 && (entry & ~SLOT_MASK) == hash;
+    }
+
+    static int hash(Timestamp timestamp) {
+        return (int) SectorHash.of(new SectorRun(0, 1), timestamp).low() & ~SLOT_MASK;
+    }
+
+    byte[] list() throws IOException {
+        ByteBuffer head = read(ByteBuffer.allocate(TABLE_AT), 0);
+        int end = Math.min(TABLE_AT, Character.BYTES + head.getChar(0));
+        return Arrays.copyOfRange(head.array(), Character.BYTES, end);
+    }
+
+    void putList(byte[] list) throws IOException {
+        write(ByteBuffer.allocate(TABLE_AT).putChar((char) list.length).put(list).flip(), 0);
+    }
+
+    int[] entries(SectorRun run) throws IOException {
+        var entries = new int[run.count()];
+        read(ByteBuffer.allocate(Integer.BYTES * run.count()), entryAt(run.first()))
+                .clear()
+                .asIntBuffer()
+                .get(entries);
+        return entries;
+    }
+
+    /** Reads the slot of each entry to its place in the target, and clears entries without one. */
+    void readSlots(int[] entries, ByteBuffer target) throws IOException {
+        for (int first = 0, end; first < entries.length; first = end) {
+            int slot = entries[first] & SLOT_MASK;
+            end = first + 1;
+            while (slot != 0
+                    && end < entries.length
+                    && (entries[end] & SLOT_MASK) == slot + end - first) {
+                end++;
+            }
+            ByteBuffer part = target.slice(first * SLOT_BYTES, (end - first) * SLOT_BYTES);
+            int whole = slot == 0 ? 0 : read(part, slotAt(slot)).position() / SLOT_BYTES;
+            Arrays.fill(entries, first + whole, end, 0);
+        }
+    }
+
+    /** Adds those of the sectors that the table lacks. */
+    void add(SectorRun run, Timestamp timestamp, ByteBuffer sectors) throws IOException {
+        long slots = Math.ceilDiv(Math.max(0, channel.size() - SLOTS_AT), SLOT_BYTES);
+        if (slots + run.count() > SLOTS_MAX) {
+            channel.truncate(0);
+            slots = 0;
+        }
+        int[] entries = entries(run);
+        int hash = hash(timestamp);
+        for (int first = 0, end; first < entries.length; first = end + 1) {
+            long at = slotAt(slots + 1);
+            for (end = first; end < entries.length && !matches(entries[end], hash); end++) {
+                entries[end] = hash | (int) ++slots;
+            }
+            write(sectors.slice(first * SLOT_BYTES, (end - first) * SLOT_BYTES), at);
+        }
+        putEntries(run, entries);
+    }
+
+    /** Removes the sectors from the table. */
+    void forget(SectorRun run) throws IOException {
+        putEntries(run, new int[run.count()]);
+    }
+
+    private void putEntries(SectorRun run, int[] entries) throws IOException {
+        ByteBuffer bytes = ByteBuffer.allocate(Integer.BYTES * entries.length);
+        bytes.asIntBuffer().put(entries);
+        write(bytes, entryAt(run.first()));
+    }
+
+    private static long entryAt(int sector) {
+        return TABLE_AT + (long) Integer.BYTES * sector;
+    }
+
+    private static long slotAt(long slot) {
+        return SLOTS_AT + (slot - 1) * SLOT_BYTES;
+    }
+
+    /** Fills the buffer, or stops at the end of the file. */
+    private ByteBuffer read(ByteBuffer target, long at) throws IOException {
+        for (int count = 0; count >= 0 && target.hasRemaining(); ) {
+            count = channel.read(target, at + target.position());
+        }
+        return target;
+    }
+
+    private void write(ByteBuffer source, long at) throws IOException {
+        while (source.hasRemaining()) {
+            int _ = channel.write(source, at + source.position());
+        }
+    }
+
+    @Override
+    public void close() throws IOException {
+        channel.close();
+    }
+}
