@@ -30,6 +30,12 @@ mount:
   # Further settings as SETTING=VALUE. `keelfs config describe mount` lists them. An upgrade cannot change those that
   # need a new mount, such as noexec: the new pod then fails with the reason in its log, and the old one keeps serving.
   options: []
+  # A cache of what pods read, on a disk of each node. It holds only encrypted data.
+  cache:
+    # A directory of the node, such as /nvme/keelfs. Empty: no cache.
+    dir: ""
+    # Such as 500G. Empty: half of the disk.
+    size: ""
   # Do not set a memory limit: if the kernel kills this container, all pods on the node lose their volumes.
   resources:
     requests: {cpu: 100m, memory: 256Mi}

@@ -1,4 +1,13 @@
 {{- $dir := include "keelfs.hostDir" . -}}
+{{- $options := list "nodev" "kill-on-lost-lock=true" (printf "state-dir=%s/state" $dir) -}}
+{{- $cache := .Values.mount.cache | default dict -}}
+{{- if $cache.dir -}}
+{{- $options = append $options "cache-dir=/var/cache/keelfs" -}}
+{{- end -}}
+{{- if $cache.size -}}
+{{- $_ := required "mount.cache.size needs mount.cache.dir" $cache.dir -}}
+{{- $options = append $options (printf "cache-size=%s" (trimSuffix "i" $cache.size)) -}}
+{{- end -}}
 # The mount has its own pod, so that it does not end when the driver restarts.
 apiVersion: apps/v1
 kind: DaemonSet
@@ -41,7 +50,7 @@ spec:
           args:
             - {{ printf "%s/mounts/volume" $dir | quote }}
             - -o
-            - {{ concat (list "nodev" "kill-on-lost-lock=true" (printf "state-dir=%s/state" $dir)) .Values.mount.options | join "," | quote }}
+            - {{ concat $options .Values.mount.options | join "," | quote }}
           env:
             # This file is not in a volume, so that a restarted container does not find it.
             - {name: KEELFS_READY_FILE, value: /tmp/ready}
@@ -58,6 +67,9 @@ spec:
             - {name: secret, mountPath: /etc/keelfs, readOnly: true}
             - {name: mounts, mountPath: "{{ $dir }}/mounts", mountPropagation: Bidirectional}
             - {name: state, mountPath: "{{ $dir }}/state"}
+            {{- if $cache.dir }}
+            - {name: cache, mountPath: /var/cache/keelfs}
+            {{- end }}
       volumes:
         - name: secret
           secret: {secretName: {{ .Values.secrets.node | quote }}, defaultMode: 0400}
@@ -65,3 +77,7 @@ spec:
           hostPath: {path: "{{ $dir }}/mounts", type: DirectoryOrCreate}
         - name: state
           hostPath: {path: "{{ $dir }}/state", type: DirectoryOrCreate}
+        {{- if $cache.dir }}
+        - name: cache
+          hostPath: {path: {{ $cache.dir | quote }}, type: DirectoryOrCreate}
+        {{- end }}

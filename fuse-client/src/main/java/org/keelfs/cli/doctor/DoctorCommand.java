@@ -109,12 +109,17 @@ public final class DoctorCommand implements Callable<Integer> {
             probes.add(HostChecks.space("client", HostChecks.existingAncestor(paths.data()), 0));
         }
         roles.forEach((name, role) -> read(name, role, paths.config(name)));
-        probes.addAll(HostChecks.syncModes(dir == null ? Path.of("/") : MountTable.pointAt(dir)));
+        Path below = dir == null ? Path.of("/") : MountTable.pointAt(dir);
+        probes.addAll(HostChecks.syncModes(below));
+        var caches = CacheChecks.start(below, paths.client());
         for (Path disk : disks) {
             probes.add(HostChecks.newDisk(disk.toAbsolutePath()));
         }
         for (TimedProbe<Diagnostic> probe : probes) {
             found.add(probe.await());
+        }
+        for (TimedProbe<List<Diagnostic>> probe : caches) {
+            found.addAll(probe.await());
         }
         if (invitation != null) {
             found.addAll(ClusterChecks.beforeJoining(invitation));

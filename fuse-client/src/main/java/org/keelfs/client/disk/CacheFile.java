@@ -91,16 +91,26 @@ final class CacheFile implements Closeable {
         write(ByteBuffer.allocate(TABLE_AT).putChar((char) list.length).put(list).flip(), 0);
     }
 
+    /**
+     * The entries of these sectors. One whose slot a power failure has cut off is returned as 0.
+     */
     int[] entries(SectorRun run) throws IOException {
         var entries = new int[run.count()];
         read(ByteBuffer.allocate(Integer.BYTES * run.count()), entryAt(run.first()))
                 .clear()
                 .asIntBuffer()
                 .get(entries);
+        long slots = (channel.size() - SLOTS_AT) / SLOT_BYTES;
+        Arrays.setAll(
+                entries,
+                i ->
+                        (entries[i] & SLOT_MASK) == 0 || (entries[i] & SLOT_MASK) > slots
+                                ? 0
+                                : entries[i]);
         return entries;
     }
 
-    /** Reads the slot of each entry to its place in the target, and clears entries without one. */
+    /** Reads the slot of each entry to its place in the target. */
     void readSlots(int[] entries, ByteBuffer target) throws IOException {
         for (int first = 0, end; first < entries.length; first = end) {
             int slot = entries[first] & SLOT_MASK;
@@ -110,9 +120,12 @@ final class CacheFile implements Closeable {
                     && (entries[end] & SLOT_MASK) == slot + end - first) {
                 end++;
             }
-            ByteBuffer part = target.slice(first * SLOT_BYTES, (end - first) * SLOT_BYTES);
-            int whole = slot == 0 ? 0 : read(part, slotAt(slot)).position() / SLOT_BYTES;
-            Arrays.fill(entries, first + whole, end, 0);
+            if (slot != 0) {
+                var _ =
+                        read(
+                                target.slice(first * SLOT_BYTES, (end - first) * SLOT_BYTES),
+                                slotAt(slot));
+            }
         }
     }
 

@@ -75,6 +75,14 @@ public final class DirectoryBench {
                         targets,
                         warmUp,
                         count);
+        if (wanted.test("epochs")) {
+            results.putAll(
+                    BenchRounds.measureInOrder(
+                            new EpochJobs(4 * workloads.sizeMib()).lines(),
+                            targets,
+                            warmUp,
+                            count));
+        }
         for (BenchLine line : lines) {
             System.err.println("measuring " + line.name());
             results.put(line, BenchRounds.measure(line, targets, warmUp, count));

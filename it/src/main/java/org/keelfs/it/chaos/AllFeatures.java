@@ -77,7 +77,11 @@ final class AllFeatures implements AutoCloseable {
         cluster.environment().put(ConfigFile.environmentName("clean-cache"), "32M");
         cluster.up();
         cluster.stop("mount2");
-        Files.writeString(cluster.config("mount2"), "transport: quic\n", StandardOpenOption.APPEND);
+        Files.writeString(
+                cluster.config("mount2"),
+                "transport: quic\ncache-dir: %s\ncache-size: 128M\n"
+                        .formatted(cluster.data("mount2-cache")),
+                StandardOpenOption.APPEND);
         cluster.up();
         startPrivateVolume();
         admin.require("quota set / --size 10G --files 1000000");

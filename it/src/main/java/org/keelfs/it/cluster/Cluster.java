@@ -463,6 +463,14 @@ public final class Cluster implements AutoCloseable {
                 "keelfs", List.of("mount", "--restart", mount(number).toString()), UP_TIMEOUT);
     }
 
+    /** Gives a running mount, counted from 1, a cache on its disk. */
+    public void addDiskCache(int number) throws IOException {
+        ConfigFiles.change(
+                config("mount" + number),
+                Map.of("cache-dir", data("mount" + number + "-cache").toString()));
+        restartMount(number).orThrow();
+    }
+
     /** Kills only the process of a mount, counted from 1. Returns when its successor serves it. */
     public void crashMount(int number) {
         String script =

@@ -3,6 +3,7 @@ package org.keelfs.it.history;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -102,7 +103,12 @@ final class SeveralMountsTest {
 
     @Test
     @Tag(Tags.HISTORIES)
-    void aLongHistoryIsLinearizable() throws InterruptedException {
+    void aLongHistoryWithDiskCachesIsLinearizable() throws InterruptedException, IOException {
+        cluster.addDiskCache(1);
+        cluster.addDiskCache(2);
         var _ = history("long", "mtl", SEED + 1, LONG_SECONDS);
+        String hits = cluster.keelfs("cache", "status", cluster.mount(1).toString()).orThrow();
+        LOG.info("{}", hits);
+        assertFalse(hits.contains(" 0 B of ") || hits.contains("damaged"), hits);
     }
 }

@@ -79,6 +79,7 @@ public final class SimulatedCluster {
     private final double drift;
     private final boolean limited;
     private final boolean isPrivate;
+    private final boolean cachesOnDisk;
     private String leader = "metadata1";
 
     /** Chooses the size and the settings of the cluster. Nothing runs before {@link #start}. */
@@ -94,6 +95,7 @@ public final class SimulatedCluster {
         this.chunkMib = choices.within("chunk-mib", 1, 64, 1);
         this.limited = choices.flag("limited", 12);
         this.isPrivate = choices.flag("private", limited ? 50 : 0);
+        this.cachesOnDisk = choices.flag("disk-cache", 30);
         scheduler.network().setTypicalDelay(choices.number("delay-us", 30, 200, 1_000) * US);
         this.admin = newHost("admin");
         chooseMountSettings();
@@ -238,6 +240,9 @@ public final class SimulatedCluster {
         var settings = new TreeMap<>(clientSettings());
         settings.putAll(mountSettings);
         settings.put("state-dir", files.data(name).toString());
+        if (cachesOnDisk) {
+            settings.put("cache-dir", files.data(name + "-cache").toString());
+        }
         if (isPrivate) {
             LoginFiles login = LoginFiles.ofThisUser();
             settings.put("allow-other", "false");
