@@ -6,7 +6,7 @@
 {{- end -}}
 {{- if $cache.size -}}
 {{- $_ := required "mount.cache.size needs mount.cache.dir" $cache.dir -}}
-{{- $options = append $options (printf "cache-size=%s" (trimSuffix "i" $cache.size)) -}}
+{{- $options = append $options (printf "cache-size=%s" $cache.size) -}}
 {{- end -}}
 # The mount has its own pod, so that it does not end when the driver restarts.
 apiVersion: apps/v1

@@ -55,7 +55,8 @@ END
     {
         helm template first "$CHART" --set "$values"
         helm template second "$CHART" --set "$values,driverName=second.keelfs.org,storageClass.default=true" \
-            --set 'imagePullSecrets={registry},mount.options={noatime},storageClass.mountOptions={noexec,noatime}'
+            --set 'imagePullSecrets={registry},mount.options={noatime},storageClass.mountOptions={noexec,noatime}' \
+            --set mount.cache.dir=/nvme/keelfs,mount.cache.size=500Gi
     } | kubectl apply --dry-run=server --validate=strict --output name --filename - >objects.txt
     [ -z "$(sort objects.txt | uniq -d)" ] || die "two releases share an object: $(sort objects.txt | uniq -d)"
 }
@@ -77,7 +78,7 @@ install_chart() {
     done
     keelfs csi secret --volume main | kubectl apply --filename -
     helm install keelfs "$CHART" --set image=keelfs:old,sidecars.enabled=false,storageClass.keepDeleted=7d \
-        --set "mount.options={syncfs=$2}"
+        --set "mount.options={syncfs=$2},mount.cache.dir=/var/lib/keelfs-cache,mount.cache.size=128Mi"
     await_rollout
     await_controller
 }

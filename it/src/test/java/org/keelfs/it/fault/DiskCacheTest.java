@@ -28,7 +28,7 @@ final class DiskCacheTest {
     private static final String FUNCTIONS =
             """
             mkdir disk original; DISK=$PWD/disk
-            cached() { remount3 -o "cache-dir=$DISK/cache,clean-cache=8M,cache-size=${1:-1G}"; await "ls $C"; }
+            cached() { remount3 -o "cache-dir=$DISK/cache,clean-cache=4M,write-buffer=4M,cache-size=${1:-1G}"; await "ls $C"; }
             make() { head -c $2 /dev/urandom >"original/$1"; cp "original/$1" $A; sync "$A/$1"; }
             port=$(sed -n 's/^metrics-port: *"*\\([0-9]*\\).*/\\1/p' $D/conf/mount3.yaml)
             total() { curl -sf --retry 9 --retry-all-errors 127.0.0.1:$port/metrics | awk '/^keelfs_mount_fetched/ {s += $2} END {printf "%d", s}'; }
@@ -60,7 +60,7 @@ final class DiskCacheTest {
                 """
                 make large 100M; for i in $(seq 30); do make small$i $((i * 9001)); done
                 cached; pass; [ $(fetched) -ge 100 ]
-                pass; is $(fetched) 0
+                pass; is $(fetched) 0; cache 0 status $D/mnt3; says 'hits  *10[0-9.]* MiB of 20'
                 $KEELFS mount --restart $D/mnt3; pass; is $(fetched) 0
                 old=$(<$D/pid/mount3.pid); kill -9 $old; await "[ \\$(<$D/pid/mount3.pid) != $old ]"
                 pass; is $(fetched) 0
@@ -102,14 +102,14 @@ final class DiskCacheTest {
     void theCommandsWarmPinAndDrop() {
         run(
                 """
-                make a 50M; make $'odd \\xff+%41' 10M; make b 40M; mkdir $A/more; head -c 60M /dev/urandom >$A/more/c
+                make a 50M; make b 40M; mkdir $A/more $A/odd; head -c 10M /dev/urandom >$A/odd/$'a \\xff+%41'; head -c 60M /dev/urandom >$A/more/c
                 truncate -s 1T $A/sparse; ln -s /etc/passwd $A/link
                 cache 2 status $A; says 'has no disk cache: mount it with -o cache-dir=DIR'
                 cached 128M
                 cache 4 warm $C/missing; cache 4 warm $PWD; says 'is not on a mount of Keelfs'
                 cache 1 warm $C; says 'the files need 16[0-9.]* MiB, but the cache has room for 128'
                 cache 0 status $C/a; says '0 B of 50.0 MiB (0 %) in 1 file'
-                cache 0 warm --pin $C/a $C/odd* $C/sparse $C/a; says 'pinned 60.0 MiB of 60.0 MiB (100 %) in 3 files'
+                cache 0 warm --pin $C/a $C/odd $C/sparse $C/a; says 'pinned 60.0 MiB of 60.0 MiB (100 %) in 3 files'
                 cache 1 warm --pin $C/more; says 'room for 4[0-9.]* MiB of pinned files'
                 cache 0 warm $C/more; cache 0 warm --rate 20M $C/b
                 cached 128M; pass; is $(fetched) 0
@@ -122,7 +122,7 @@ final class DiskCacheTest {
                 ask status.0.4096 b 2>&1 | grep 'Permission denied' || [ ${PIPESTATUS[1]} = 0 ]
                 for each in pin.0.4096 empty.0; do ask $each a 2>&1 | grep 'not permitted' || [ ${PIPESTATUS[1]} = 0 ]; done)
                 cache 0 drop $C/a; says 'freed 50.[0-9] MiB'
-                rm $A/odd*; cache 2 drop --all $C; cache 0 drop --all $D/mnt3
+                rm -r $A/odd; cache 2 drop --all $C; cache 0 drop --all $D/mnt3
                 cache 0 status $D/mnt3; says '0 B of 128.0 MiB, 0 B pinned'
                 """);
     }
