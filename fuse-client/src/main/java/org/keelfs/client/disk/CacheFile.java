@@ -74,7 +74,7 @@ final class CacheFile implements Closeable {
      * proves it.
      */
     static boolean matches(int entry, int hash) {
-        return entry != 0 && (entry & ~SLOT_MASK) == hash;
+        return (entry & SLOT_MASK) != 0 && (entry & ~SLOT_MASK) == hash;
     }
 
     static int hash(Timestamp timestamp) {
@@ -92,22 +92,25 @@ final class CacheFile implements Closeable {
     }
 
     /**
-     * The entries of these sectors. One whose slot a power failure has cut off is returned as 0.
+     * The entries of these sectors. All are 0 if a power failure has cut off one of their slots.
      */
     int[] entries(SectorRun run) throws IOException {
+        int[] entries = table(run);
+        return isTorn(entries) ? new int[run.count()] : entries;
+    }
+
+    private int[] table(SectorRun run) throws IOException {
         var entries = new int[run.count()];
         read(ByteBuffer.allocate(Integer.BYTES * run.count()), entryAt(run.first()))
                 .clear()
                 .asIntBuffer()
                 .get(entries);
-        long slots = (channel.size() - SLOTS_AT) / SLOT_BYTES;
-        Arrays.setAll(
-                entries,
-                i ->
-                        (entries[i] & SLOT_MASK) == 0 || (entries[i] & SLOT_MASK) > slots
-                                ? 0
-                                : entries[i]);
         return entries;
+    }
+
+    private boolean isTorn(int[] entries) throws IOException {
+        long slots = Math.max(0, channel.size() - SLOTS_AT) / SLOT_BYTES;
+        return Arrays.stream(entries).anyMatch(entry -> (entry & SLOT_MASK) > slots);
     }
 
     /** Reads the slot of each entry to its place in the target. */
@@ -129,14 +132,15 @@ final class CacheFile implements Closeable {
         }
     }
 
-    /** Adds those of the sectors that the table lacks. */
+    /** Adds those of the sectors that the table lacks. A torn file begins anew. */
     void add(SectorRun run, Timestamp timestamp, ByteBuffer sectors) throws IOException {
         long slots = Math.ceilDiv(Math.max(0, channel.size() - SLOTS_AT), SLOT_BYTES);
-        if (slots + run.count() > SLOTS_MAX) {
+        int[] entries = table(run);
+        if (slots + run.count() > SLOTS_MAX || isTorn(entries)) {
             channel.truncate(0);
             slots = 0;
+            Arrays.fill(entries, 0);
         }
-        int[] entries = entries(run);
         int hash = hash(timestamp);
         for (int first = 0, end; first < entries.length; first = end + 1) {
             long at = slotAt(slots + 1);

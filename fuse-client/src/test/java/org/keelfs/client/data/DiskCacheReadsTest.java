@@ -212,7 +212,7 @@ class DiskCacheReadsTest {
         for (UnaryOperator<byte[]> damage : damages) {
             Files.write(cacheFile(), damage.apply(Files.readAllBytes(cacheFile())));
             assertTrue(fetchedBy(data) > 0);
-            assertEquals(0, fetchedBy(data), () -> damages.indexOf(damage) + ": " + disk.status());
+            assertEquals(0, fetchedBy(data));
         }
         for (MemoryNode node : cluster.nodes) {
             node.mood = MemoryNode.Mood.DOWN;
