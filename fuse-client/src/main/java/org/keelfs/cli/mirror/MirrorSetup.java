@@ -262,11 +262,6 @@ final class MirrorSetup {
             Path files = options.files().directory();
             try (VolumeConnection site = options.connect()) {
                 MirrorState state = MirrorSite.read(site).getState();
-                if (state.getRole() == MirrorRole.MIRROR_NONE && Files.notExists(files)) {
-                    throw new CliException(
-                            ExitCode.NOT_FOUND,
-                            "the volume '" + options.volume + "' has no mirror");
-                }
                 boolean isRestoring = state.getRole() == MirrorRole.MIRROR_RESTORING;
                 if ((isRestoring || state.getRole() == MirrorRole.MIRROR_COPY)
                         && !state.getBase().isEmpty()) {
@@ -275,9 +270,18 @@ final class MirrorSetup {
                                     .getState();
                 }
                 var turn = MirrorRequest.InTurn.newBuilder().setTurn(state.getTurn());
-                for (String name :
-                        MirrorSite.ask(site, request -> request.setRemove(turn)).getAgentsList()) {
+                // Also without a mirror, because an earlier run may have ended after this call.
+                List<String> agents =
+                        MirrorSite.ask(site, request -> request.setRemove(turn)).getAgentsList();
+                for (String name : agents) {
                     site.server().revoke(name, false);
+                }
+                if (state.getRole() == MirrorRole.MIRROR_NONE
+                        && agents.isEmpty()
+                        && Files.notExists(files)) {
+                    throw new CliException(
+                            ExitCode.NOT_FOUND,
+                            "the volume '" + options.volume + "' has no mirror");
                 }
             }
             if (Files.exists(files)) {

@@ -10,6 +10,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.base.InvariantViolation;
 import org.keelfs.base.Printable;
 import org.keelfs.metadata.quota.SetQuotaTransaction;
+import org.keelfs.metadata.snapshot.SnapshotScheduler.SetScheduleTransaction;
 import org.keelfs.model.InodeId;
 import org.keelfs.schema.EntryRow;
 import org.keelfs.schema.LinkRow;
@@ -164,6 +165,21 @@ public record MirrorPolicies(Tables tables, int volume) {
                         "A quota of the former source cannot begin: {}",
                         Printable.of(String.valueOf(e.getMessage())));
             }
+        }
+    }
+
+    /** Sets the schedule that the former source had, unless this site has its own. */
+    void beginSchedule() {
+        String keep = stored().getSchedule();
+        if (keep.isEmpty() || tables.snapshots().schedule(volume) != null) {
+            return;
+        }
+        try {
+            var _ = new SetScheduleTransaction(volume, keep).apply(tables);
+        } catch (FsException e) {
+            LOG.error(
+                    "The schedule of the former source cannot begin: {}",
+                    Printable.of(String.valueOf(e.getMessage())));
         }
     }
 

@@ -1,6 +1,5 @@
 package org.keelfs.metadata.mirror;
 
-import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -93,15 +92,13 @@ public record MirrorService(
         }
         return done.thenComposeAsync(
                 now ->
-                        onChanged(volume, request, before, now)
+                        onStep(volume, request, before, now)
                                 .thenApplyAsync(
-                                        _ -> reply(volume, request, before, now),
-                                        context.executor()),
+                                        _ -> reply(volume, request, now), context.executor()),
                 context.executor());
     }
 
-    private MirrorReply reply(
-            int volume, MirrorRequest request, MirrorState before, MirrorState state) {
+    private MirrorReply reply(int volume, MirrorRequest request, MirrorState state) {
         var reply =
                 MirrorReply.newBuilder()
                         .setState(state)
@@ -114,7 +111,7 @@ public record MirrorService(
                     context.log()
                             .<List<String>>read(
                                     tables ->
-                                            MirrorRows.agentNames(tables, before)
+                                            MirrorRows.formerAgents(tables)
                                                     .limit(AGENTS_MAX)
                                                     .toList()));
         }
@@ -173,77 +170,69 @@ public record MirrorService(
                         context.executor());
     }
 
-    private CompletableFuture<?> onChanged(
+    /**
+     * Puts a state into effect. The row may be that of an earlier leader, so {@code before} decides
+     * only what also happens later without this call: a mount renews its session, and the next
+     * writer of a copy evicts the former one.
+     */
+    private CompletableFuture<?> onStep(
             int volume, MirrorRequest request, MirrorState before, MirrorState now) {
         if (before.getTurn() != now.getTurn()) {
             sessions.evictAgents(volume);
         }
-        if (request.hasCommit()) {
+        if (before.getRole() != now.getRole()) {
+            LOG.info(
+                    "The mirror of volume {} is now in the role {}",
+                    request.getVolume(),
+                    now.getRole());
+        }
+        CompletableFuture<?> nothing = CompletableFuture.completedFuture(true);
+        return switch (request.getActionCase()) {
+            case READ, READ_POLICY, WISH, SETTLE, ANSWER -> nothing;
+            // Each round follows a report.
+            case REPORT -> showsFirstRound(volume) ? enactRole(volume) : nothing;
             // The live tree is complete until the reply.
-            return (before.getBase().equals(now.getBase())
-                            ? CompletableFuture.completedFuture(true)
-                            : tellReaders(volume))
-                    .thenComposeAsync(
-                            _ -> prune(volume, request.getCommit().getHeld()), context.executor())
-                    .thenComposeAsync(
-                            _ -> snapshots.scheduler().onCopyComplete(volume), context.executor());
-        }
-        if (before.getRole() == now.getRole() && !request.hasFreeze()) {
-            return CompletableFuture.completedFuture(true);
-        }
-        LOG.info(
-                "The mirror of volume {} is now in the role {}",
-                request.getVolume(),
-                now.getRole());
-        String keep =
-                context.log()
-                        .read(tables -> new MirrorPolicies(tables, volume).stored())
-                        .getSchedule();
-        boolean beginsSchedule =
-                MirrorRows.isBeingWritten(before)
-                        && now.getRole() == MirrorRole.MIRROR_SOURCE
-                        && !keep.isEmpty()
-                        && context.log().read(tables -> tables.snapshots().schedule(volume))
-                                == null;
-        return CompletableFuture.allOf(
-                enforce.get()
-                        .thenComposeAsync(_ -> hideFirstRound(volume, now), context.executor())
-                        .thenComposeAsync(_ -> tellReaders(volume), context.executor()),
-                request.hasRemove() ? prune(volume, "") : CompletableFuture.completedFuture(true),
-                beginsSchedule
-                        ? beginSchedule(volume, keep)
-                        : CompletableFuture.completedFuture(true));
+            case COMMIT ->
+                    (before.getBase().equals(now.getBase()) ? nothing : tellReaders(volume))
+                            .thenComposeAsync(
+                                    _ -> prune(volume, request.getCommit().getHeld()),
+                                    context.executor())
+                            .thenComposeAsync(
+                                    _ -> snapshots.scheduler().onCopyComplete(volume),
+                                    context.executor());
+            case REMOVE -> CompletableFuture.allOf(enactRole(volume), prune(volume, ""));
+            default -> enactRole(volume);
+        };
     }
 
-    private CompletableFuture<?> hideFirstRound(int volume, MirrorState state) {
-        return state.getRole() == MirrorRole.MIRROR_COPY && state.getBase().isEmpty()
-                ? snapshots
-                        .maker()
-                        .create(
-                                volume,
-                                MirrorRows.BEFORE,
-                                MirrorRows.BEFORE.getBytes(StandardCharsets.UTF_8),
-                                false)
+    private CompletableFuture<?> enactRole(int volume) {
+        snapshots.scheduler().loadIfNew(volume);
+        return enforce.get()
+                .thenComposeAsync(_ -> hideFirstRound(volume), context.executor())
+                .thenComposeAsync(_ -> tellReaders(volume), context.executor());
+    }
+
+    private boolean showsFirstRound(int volume) {
+        return context.log()
+                .read(
+                        tables ->
+                                awaitsFirstRound(MirrorRows.of(tables, volume))
+                                        && MirrorRows.shownRoot(tables, volume) == 0);
+    }
+
+    private static boolean awaitsFirstRound(MirrorState state) {
+        return state.getRole() == MirrorRole.MIRROR_COPY && state.getBase().isEmpty();
+    }
+
+    private CompletableFuture<?> hideFirstRound(int volume) {
+        return showsFirstRound(volume)
+                ? snapshots.maker().create(volume, MirrorRows.BEFORE, new byte[0], false)
                 : CompletableFuture.completedFuture(true);
     }
 
     /** Makes mounts renew their sessions, and so learn which tree to show. */
     private CompletableFuture<?> tellReaders(int volume) {
         return Futures.all(sessions.readers(volume).stream().map(narrowings::askToSync).toList());
-    }
-
-    private CompletableFuture<?> beginSchedule(int volume, String keep) {
-        return snapshots
-                .scheduler()
-                .set(volume, keep)
-                .exceptionally(
-                        failure -> {
-                            LOG.error(
-                                    "The schedule {} of the former source cannot begin: {}",
-                                    keep,
-                                    Futures.cause(failure).getMessage());
-                            return 0;
-                        });
     }
 
     /** Deletes the mirror's snapshots, except the last two bases and one that is held. */

@@ -39,6 +39,7 @@ public record MirrorTransaction(int volume, MirrorRequest request, String caller
             policies.store(request.getCommit().getPolicy());
         } else if (MirrorRows.isBeingWritten(now) && next.getRole() == MirrorRole.MIRROR_SOURCE) {
             policies.beginQuotas(request.getVolume());
+            policies.beginSchedule();
         } else if (MirrorRows.isOriginal(now) && next.getRole() == MirrorRole.MIRROR_COPY) {
             policies.endQuotas();
         }

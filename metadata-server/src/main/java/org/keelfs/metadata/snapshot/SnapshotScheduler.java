@@ -81,7 +81,7 @@ public final class SnapshotScheduler {
      *
      * @param keep the schedule, or null to remove it
      */
-    private record SetScheduleTransaction(int volume, @Nullable String keep)
+    public record SetScheduleTransaction(int volume, @Nullable String keep)
             implements Transaction<Integer> {
         @Override
         public Integer apply(Tables tables) {
@@ -201,6 +201,13 @@ public final class SnapshotScheduler {
     private boolean isCopy(int volume) {
         MirrorState mirror = log.read(tables -> MirrorRows.of(tables, volume));
         return MirrorRows.isBeingWritten(mirror) || mirror.getRole() == MirrorRole.MIRROR_REHEARSAL;
+    }
+
+    /** Begins a schedule that the promotion of a copy has stored, if there is one. */
+    public void loadIfNew(int volume) {
+        if (!volumes.containsKey(volume)) {
+            load(volume, 0);
+        }
     }
 
     /** Takes the snapshot of a copy if one is due. The result never fails. */

@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -57,7 +58,7 @@ public final class MirrorRows {
     /** The subjects of all certificates of this mirror's processes, as sessions have them. */
     public static Set<ByteString> agents(Tables tables, int volume) {
         MirrorState state = of(tables, volume);
-        return agentNames(tables, state)
+        return names(tables, account -> isAgent(state, account))
                 .map(
                         name ->
                                 ByteString.fromHex(
@@ -66,10 +67,20 @@ public final class MirrorRows {
                 .collect(Collectors.toSet());
     }
 
-    /** The names in all certificates of this mirror's processes. */
-    public static Stream<String> agentNames(Tables tables, MirrorState state) {
+    /** The names in the certificates of all removed mirrors that are not revoked yet. */
+    public static Stream<String> formerAgents(Tables tables) {
+        Set<String> accounts =
+                tables.volumes().stream()
+                        .map(volume -> of(tables, volume.id()).getAccount())
+                        .collect(Collectors.toSet());
+        var revocations = new Accounts(tables);
+        return names(tables, each -> each.startsWith(ACCOUNT_PREFIX) && !accounts.contains(each))
+                .filter(name -> revocations.revokedUntilMs(name) < 0);
+    }
+
+    private static Stream<String> names(Tables tables, Predicate<String> accounts) {
         return tables.users().hostsAfter("", Integer.MAX_VALUE).stream()
-                .filter(host -> isAgent(state, host.account()))
+                .filter(host -> accounts.test(host.account()))
                 .map(HostRow::name);
     }
 
