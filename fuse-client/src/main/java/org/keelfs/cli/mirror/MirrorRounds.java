@@ -21,6 +21,7 @@ import org.keelfs.client.volume.VolumeFiles;
 import org.keelfs.report.MirrorReport;
 import org.keelfs.report.Units;
 import org.keelfs.wire.proto.MirrorProto.MirrorPolicy;
+import org.keelfs.wire.proto.MirrorProto.MirrorReply;
 import org.keelfs.wire.proto.MirrorProto.MirrorRequest;
 import org.keelfs.wire.proto.MirrorProto.MirrorSettings;
 import org.keelfs.wire.proto.MirrorProto.MirrorState;
@@ -63,6 +64,9 @@ final class MirrorRounds implements AutoCloseable {
 
     private volatile @Nullable MirrorVerification verification;
 
+    /** Why the last round has not made the copy younger, or empty. */
+    private volatile String unsynced = "";
+
     /** What the open sessions have carried. */
     private long sentBytes;
 
@@ -84,7 +88,7 @@ final class MirrorRounds implements AutoCloseable {
     String activity() {
         return isSending
                 ? "sending, " + Units.bytes(stream.sentBytes()) + " so far"
-                : held().isEmpty() ? "" : "verifying";
+                : held().isEmpty() ? unsynced : "verifying";
     }
 
     boolean isStalled() {
@@ -138,40 +142,44 @@ final class MirrorRounds implements AutoCloseable {
                 Objects.requireNonNullElse(
                         begun,
                         MirrorReport.SNAPSHOT_PREFIX + TIME.format(Instant.ofEpochMilli(nowMs)));
-        step.setCurrentMs(
-                TIME.parse(name.substring(MirrorReport.SNAPSHOT_PREFIX.length()), Instant::from)
-                        .toEpochMilli());
-        if (always || base.isEmpty() || hasChanges(source(), base)) {
-            String unsynced = begun == null ? snapshots.create(name).getMessage() : "";
+        boolean sends = always || base.isEmpty() || hasChanges(source(), base);
+        String warning = sends && begun == null ? snapshots.create(name).getMessage() : "";
+        if (sends) {
             send(name, base, state.getSettings());
             var _ = copy().snapshots().create(name);
             step.setName(name);
             sentBytes += stream.sentBytes();
             LOG.info(
-                    "{} has {}: {} sent in {} ms. {}",
+                    "{} has {}: {} sent in {} ms",
                     to.site.name(),
                     name,
                     Units.bytes(stream.sentBytes()),
-                    System.currentTimeMillis() - nowMs,
-                    unsynced);
+                    System.currentTimeMillis() - nowMs);
         }
-        MirrorPolicy policy =
+        MirrorReply original =
                 MirrorSite.ask(
-                                from.site.connection(),
-                                request ->
-                                        request.setReadPolicy(
-                                                MirrorRequest.Nothing.getDefaultInstance()))
-                        .getPolicy();
+                        from.site.connection(),
+                        request ->
+                                request.setReadPolicy(MirrorRequest.Nothing.getDefaultInstance()));
+        unsynced = original.getMessage().isEmpty() ? warning : original.getMessage();
+        // Nobody knows any more whether all mounts had stored their changes for a begun snapshot.
+        if (unsynced.isEmpty() && begun == null) {
+            step.setCurrentMs(nowMs);
+        }
+        commit(step, original.getPolicy());
+        deleteOthers(all, step.getName());
+        if (sentBytes > FRESH_BYTES && held().isEmpty()) {
+            close();
+        }
+    }
+
+    private void commit(MirrorRequest.Base.Builder step, MirrorPolicy policy) {
         MirrorState committed =
                 to.site.ask(
                         request ->
                                 request.setCommit(
                                         step.setTurn(to.turn).setPolicy(policy).setHeld(held())));
         settle(step.clearPolicy().setLacks(committed.getLacks()));
-        deleteOthers(all, step.getName());
-        if (sentBytes > FRESH_BYTES && held().isEmpty()) {
-            close();
-        }
     }
 
     private @Nullable String findBegun(ListSnapshotsReply all) throws IOException {

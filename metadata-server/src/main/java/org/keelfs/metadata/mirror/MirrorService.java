@@ -104,7 +104,8 @@ public record MirrorService(
                         .setState(state)
                         .setStatus(MirrorRows.status(request.getVolume(), state, nowMs()));
         if (request.hasReadPolicy()) {
-            reply.setPolicy(context.log().<MirrorPolicy>read(tables -> policyOf(tables, volume)));
+            reply.setPolicy(context.log().<MirrorPolicy>read(tables -> policyOf(tables, volume)))
+                    .setMessage(suspension(sessions.others(volume)));
         }
         if (request.hasRemove()) {
             reply.addAllAgents(
@@ -125,6 +126,18 @@ public record MirrorService(
                 .describe(user -> row != null && accounts.privilegesOf(user, row) != null);
     }
 
+    /** Says which of these sessions cannot be asked for its changes, or returns an empty string. */
+    private String suspension(List<Session> writers) {
+        return writers.stream()
+                .filter(each -> sessions.leases().table().isSuspended(each.id()))
+                .findFirst()
+                .map(
+                        each ->
+                                each.description()
+                                        + " is suspended, and may have changes: wait for it, or see keelfs session evict")
+                .orElse("");
+    }
+
     private long nowMs() {
         return context.clock().wallNs() / 1_000_000;
     }
@@ -136,13 +149,8 @@ public record MirrorService(
     private CompletableFuture<MirrorState> afterWriters(
             int volume, Supplier<CompletableFuture<MirrorState>> step) {
         List<Session> asked = sessions.others(volume);
-        for (Session writer : asked) {
-            FsException.require(
-                    !sessions.leases().table().isSuspended(writer.id()),
-                    Errno.EBUSY,
-                    writer.description()
-                            + " is suspended, and may have changes: wait for it, or see keelfs session evict");
-        }
+        String suspension = suspension(asked);
+        FsException.require(suspension.isEmpty(), Errno.EBUSY, suspension);
         // The first step fails before any mount has lost a permission, if one of them cannot store.
         return snapshots
                 .maker()
