@@ -14,6 +14,7 @@ import org.keelfs.base.Poll;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.session.VolumeSession;
 import org.keelfs.report.ClusterHealth;
+import org.keelfs.report.Units;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.wire.proto.MirrorProto.MirrorRequest;
 import org.keelfs.wire.proto.MirrorProto.MirrorRole;
@@ -32,6 +33,9 @@ final class MirrorAgent {
 
     /** Time between two reports, which is also how long an administrator's wish waits. */
     private static final Duration REPORT = Duration.ofMillis(500);
+
+    /** How long a wish waits for a site whose calls fail. */
+    private static final Duration PATIENCE = Duration.ofSeconds(30);
 
     /** The limit of the protocol, at three bytes for each character. */
     private static final int LINE_CHARS_MAX = 200;
@@ -74,6 +78,9 @@ final class MirrorAgent {
     private @Nullable Thread worker;
     private long dueNs = System.nanoTime();
 
+    /** When both sites last answered all calls of a step. */
+    private long answeredNs = System.nanoTime();
+
     /** Why the last long step has failed, or empty. */
     private volatile String failure = "";
 
@@ -108,12 +115,14 @@ final class MirrorAgent {
             home = report(here, known, there);
             if (home.state.getRunner() != runner) {
                 stopWork();
+                answeredNs = System.nanoTime();
                 meet("another process runs this mirror, or a promotion is unfinished");
                 return true;
             }
             asked = there;
             SeenSite away = report(there, known, here);
             meet(act(home, away));
+            answeredNs = System.nanoTime();
             if (!obstacle.isEmpty() && (worker == null || !worker.isAlive())) {
                 home.answer(obstacle);
                 away.answer(obstacle);
@@ -131,12 +140,17 @@ final class MirrorAgent {
                             + (isGone
                                     ? " has no mirror any more: `keelfs mirror remove` ends it here too"
                                     : ": " + describe(e)));
-            if (home != null) {
+            if (home != null && (isGone || !(e instanceof RpcException))) {
+                home.answer(obstacle);
+            } else if (home != null && System.nanoTime() - answeredNs > PATIENCE.toNanos()) {
                 home.answer(
-                        obstacle
-                                + (home.state.getWish() == MirrorWish.WISH_PROMOTE
-                                        ? "; if the source is lost, add --force"
-                                        : ""));
+                        "%s has not answered for %s%s"
+                                .formatted(
+                                        asked.name(),
+                                        Units.time(PATIENCE),
+                                        home.state.getWish() == MirrorWish.WISH_PROMOTE
+                                                ? ": try again, or if the source is lost, add --force"
+                                                : ""));
             }
         }
         return true;
