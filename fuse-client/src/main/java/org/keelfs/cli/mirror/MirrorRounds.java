@@ -117,9 +117,8 @@ final class MirrorRounds implements AutoCloseable {
         VolumeSnapshots snapshots = source().snapshots();
         ListSnapshotsReply all = snapshots.list(false);
         // The turn is checked after the listing, so no listed snapshot can still become the base.
-        MirrorState state = MirrorSite.read(to.site.connection()).getState();
-        FsException.require(
-                state.getTurn() == to.turn, Errno.ESTALE, "the mirror has changed meanwhile");
+        var begin = MirrorRequest.Base.newBuilder().setTurn(to.turn).setHeld(held());
+        MirrorState state = to.site.ask(request -> request.setBegin(begin));
         String base = state.getBase();
         var step =
                 MirrorRequest.Base.newBuilder()

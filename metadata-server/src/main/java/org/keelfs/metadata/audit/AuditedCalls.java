@@ -93,6 +93,7 @@ public final class AuditedCalls {
                     r.hasRead()
                             || r.hasReadPolicy()
                             || r.hasReport()
+                            || r.hasBegin()
                             || r.hasSettle()
                             || r.hasCommit();
             case FsckRequest r -> r.getRun() != 0;

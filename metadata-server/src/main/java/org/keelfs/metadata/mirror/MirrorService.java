@@ -199,6 +199,7 @@ public record MirrorService(
             case READ, READ_POLICY, WISH, SETTLE, ANSWER -> nothing;
             // Each round follows a report.
             case REPORT -> showsFirstRound(volume) ? enactRole(volume) : nothing;
+            case BEGIN -> prune(volume, request.getBegin().getHeld());
             // The live tree is complete until the reply.
             case COMMIT ->
                     (before.getBase().equals(now.getBase()) ? nothing : tellReaders(volume))
@@ -243,9 +244,10 @@ public record MirrorService(
         return Futures.all(sessions.readers(volume).stream().map(narrowings::askToSync).toList());
     }
 
-    /** Deletes the mirror's snapshots, except the last two bases and one that is held. */
+    /** Deletes the mirror's snapshots, except those that mounts show and one that is held. */
     private CompletableFuture<?> prune(int volume, String held) {
         MirrorState state = context.log().read(tables -> MirrorRows.of(tables, volume));
+        String shown = awaitsFirstRound(state) ? MirrorRows.BEFORE : state.getBase();
         return Futures.all(
                 context.log().read(tables -> tables.snapshots().of(volume)).stream()
                         .filter(
@@ -255,7 +257,7 @@ public record MirrorService(
                                                         .startsWith(MirrorReport.SNAPSHOT_PREFIX))
                         .filter(
                                 row ->
-                                        !List.of(state.getBase(), state.getPrevious(), held)
+                                        !List.of(shown, state.getPrevious(), held)
                                                 .contains(row.name()))
                         .map(row -> snapshots.deletions().delete(volume, row.number()))
                         .toList());

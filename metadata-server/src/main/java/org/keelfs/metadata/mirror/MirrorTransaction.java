@@ -69,6 +69,8 @@ public record MirrorTransaction(int volume, MirrorRequest request, String caller
             case RESTORED -> restored(next);
             case DEMOTE -> demote(next);
             case REPORT -> report(next);
+            case BEGIN ->
+                    inTurn(next, request.getBegin().getTurn(), is(next, MirrorRole.MIRROR_COPY));
             case COMMIT -> commit(tables, next);
             case SETTLE -> settle(tables, next);
             case FREEZE -> freeze(next);
