@@ -5,6 +5,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
@@ -165,11 +166,13 @@ final class MirrorAgent {
 
     private SeenSite report(MirrorSite site, MirrorState home, MirrorSite peer) {
         String doing = rounds instanceof MirrorRounds work ? work.activity() : "";
+        String failed = failure.isEmpty() ? "" : "the last round failed: " + failure;
         String activity =
-                Stream.of(obstacle, failure, doing)
-                        .filter(text -> !text.isEmpty())
-                        .findFirst()
-                        .orElse("");
+                obstacle.isEmpty()
+                        ? Stream.of(doing, failed)
+                                .filter(text -> !text.isEmpty())
+                                .collect(Collectors.joining("; "))
+                        : obstacle;
         var report =
                 MirrorRequest.Report.newBuilder()
                         .setRunner(runner)

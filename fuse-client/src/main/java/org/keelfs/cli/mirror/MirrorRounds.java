@@ -167,6 +167,9 @@ final class MirrorRounds implements AutoCloseable {
         }
         commit(step, original.getPolicy());
         deleteOthers(all, step.getName());
+        if (sends) {
+            MirrorStream.importInto(copy(), _ -> {}).forget();
+        }
         if (sentBytes > FRESH_BYTES && held().isEmpty()) {
             close();
         }

@@ -67,11 +67,11 @@ final class MirrorStream {
     }
 
     /**
-     * Whether the copy has a part of this snapshot of the source, from a first round that was
-     * interrupted.
+     * Whether the copy has all or a part of this snapshot of the source, from a first round that
+     * was interrupted.
      */
     static boolean hasBegun(VolumeSession source, VolumeSession copy, String name) {
-        return importInto(copy, _ -> {}).isAmid(exportOf(source, name, _ -> {}).idOf(name));
+        return importInto(copy, _ -> {}).isFrom(exportOf(source, name, _ -> {}).idOf(name));
     }
 
     static TreeImport importInto(VolumeSession copy, Consumer<String> warnings) {
@@ -90,7 +90,8 @@ final class MirrorStream {
     }
 
     /**
-     * Makes the live tree of the copy equal to a snapshot of the source, durably, or throws.
+     * Makes the live tree of the copy equal to a snapshot of the source, durably, or throws. The
+     * mark of the import stays, so that a first round can continue until its commit.
      *
      * @param base a snapshot that both sites have, or empty to send everything
      */
@@ -110,7 +111,7 @@ final class MirrorStream {
             LOG.warn("{}", warning);
         }
         TreeImport tree = importInto(copy, _ -> {});
-        boolean resumes = base.isEmpty() && tree.isAmid(export.idOf(name));
+        boolean resumes = base.isEmpty() && tree.isFrom(export.idOf(name));
         if (!base.isEmpty()) {
             tree.resetTo(export.idOf(base), base);
         } else if (!resumes) {
@@ -162,7 +163,6 @@ final class MirrorStream {
         } finally {
             exporter.interrupt();
         }
-        tree.forget();
     }
 
     /** Throws the failure of the export, if it has one within a second. */

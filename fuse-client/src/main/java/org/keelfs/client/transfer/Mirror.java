@@ -123,7 +123,7 @@ final class Mirror {
             missing.clear();
             baseline = "";
         }
-        if (isEmpty || List.of(IN + snapshot, DONE + snapshot).contains(state())) {
+        if (isEmpty || isFrom(snapshot)) {
             setState(IN + snapshot);
             return true;
         }
@@ -325,9 +325,9 @@ final class Mirror {
         return Baselines.isSnapshot(baseline) ? baselines.treeIn(baseline) : null;
     }
 
-    /** Whether all entries come from an unfinished import of this whole snapshot. */
-    boolean isAmid(String snapshot) {
-        return state().equals(IN + snapshot);
+    /** Whether all entries come from an import of this whole snapshot, finished or not. */
+    boolean isFrom(String snapshot) {
+        return List.of(IN + snapshot, DONE + snapshot).contains(state());
     }
 
     boolean isAt(String snapshot) {

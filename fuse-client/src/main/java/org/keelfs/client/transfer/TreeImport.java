@@ -76,9 +76,9 @@ public final class TreeImport {
         mirror(target(), Set.of(ImportOption.ROLLBACK)).resetTo(id, ownName);
     }
 
-    /** Whether all entries come from an unfinished import of the whole snapshot with this id. */
-    public boolean isAmid(String id) {
-        return mirror(target(), Set.of()).isAmid(id);
+    /** Whether all entries come from an import of the whole snapshot with this id. */
+    public boolean isFrom(String id) {
+        return mirror(target(), Set.of()).isFrom(id);
     }
 
     /** Removes all entries. */
