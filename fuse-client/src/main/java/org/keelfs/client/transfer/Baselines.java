@@ -5,13 +5,10 @@ import java.security.MessageDigest;
 import java.time.Instant;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
-import java.util.HashSet;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
-import java.util.Set;
 import java.util.concurrent.ExecutorService;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -173,34 +170,19 @@ final class Baselines {
     void restore(String baseline) {
         SnapshotValue then = snapshotOf(baseline);
         SnapshotValue now = take();
-        Set<EntryPath> changed = new HashSet<>();
-        // The diff omits the entries of a renamed directory.
-        var isComplete = new AtomicBoolean(top.isTop());
+        var scope = new RestoreScope(top.isTop());
         diff(
                 then,
                 now,
                 change -> {
                     Stream.concat(change.before().stream(), change.after().stream())
-                            .forEach(
-                                    path -> {
-                                        clearFlagsOnTheWay(path);
-                                        changed.addAll(path.steps());
-                                    });
-                    if (change.type() == FileType.DIRECTORY
-                            && !change.before().isEmpty()
-                            && !change.after().isEmpty()
-                            && !change.before().equals(change.after())) {
-                        isComplete.set(false);
-                    }
+                            .forEach(this::clearFlagsOnTheWay);
+                    scope.add(change);
                 });
         var outcome = new TransferReport(report::warn, ProgressLine.HIDDEN);
         var options = new RestoreOptions(then, top, top, now, false);
         try (var restore = new TreeRestore(client, rootOf(then), options, outcome, workers.get())) {
-            if (isComplete.get()) {
-                restore.runAt(changed);
-            } else {
-                restore.run();
-            }
+            restore.runAt(scope::contains);
         } finally {
             keepOnly(baseline);
         }

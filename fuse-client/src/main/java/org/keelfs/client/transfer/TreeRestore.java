@@ -7,7 +7,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutorService;
@@ -125,8 +124,8 @@ public final class TreeRestore implements AutoCloseable {
     }
 
     /** Like {@link #run}, but visits only these paths, which must include their ancestors. */
-    void runAt(Set<EntryPath> changed) {
-        mayDiffer = changed::contains;
+    void runAt(Predicate<EntryPath> changed) {
+        mayDiffer = changed;
         run();
     }
 
