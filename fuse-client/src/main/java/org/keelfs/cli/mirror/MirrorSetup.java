@@ -92,6 +92,8 @@ final class MirrorSetup {
                 "With a new token, it changes the settings, or lets another host stand by."
             })
     static final class AddCopy implements Callable<Integer> {
+        private static final Duration EVERY = Duration.ofMinutes(2);
+
         /** The limits of the protocol. */
         private static final int EXCLUDED_MAX = 32;
 
@@ -120,10 +122,9 @@ final class MirrorSetup {
         @Option(
                 names = "--every",
                 paramLabel = "TIME",
-                defaultValue = "2m",
                 converter = UnitOptions.Time.class,
-                description = "Time between the starts of two rounds; default: ${DEFAULT-VALUE}.")
-        Duration every = Duration.ZERO;
+                description = "Time between the starts of two rounds; default: 2m.")
+        @Nullable Duration every;
 
         @Option(
                 names = "--max-age",
@@ -149,7 +150,7 @@ final class MirrorSetup {
 
         @Override
         public Integer call() throws Exception {
-            MirrorSettings settings = settings();
+            var _ = settings(MirrorSettings.getDefaultInstance());
             JoinToken invitation = decode(SecretInput.token(token, tokenFile));
             try (AdminConnection server = admin.connect()) {
                 // What can fail here comes first, because the token works only once.
@@ -174,15 +175,14 @@ final class MirrorSetup {
                 }
                 var _ = MirrorFiles.password(admin, server, name);
                 String account = there.identity().self().account();
+                var site = new VolumeConnection(server, name);
                 var start =
                         MirrorRequest.Start.newBuilder()
                                 .setAccount(account)
-                                .setSettings(settings)
+                                .setSettings(
+                                        settings(MirrorSite.read(site).getState().getSettings()))
                                 .setPair(ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE));
-                var _ =
-                        MirrorSite.ask(
-                                new VolumeConnection(server, name),
-                                request -> request.setStart(start));
+                var _ = MirrorSite.ask(site, request -> request.setStart(start));
                 MirrorFiles files = MirrorFiles.of(admin.paths(), name);
                 MirrorFiles.Joined.with(MirrorFiles.invite(admin, server, name, account, 1))
                         .store(files.here());
@@ -202,12 +202,17 @@ final class MirrorSetup {
             }
         }
 
-        private MirrorSettings settings() {
-            long everyMs = every.toMillis();
+        /**
+         * @param kept the values of omitted options; all zero for a new mirror
+         */
+        private MirrorSettings settings(MirrorSettings kept) {
+            long everyMs = kept.getEveryMs() == 0 ? EVERY.toMillis() : kept.getEveryMs();
+            everyMs = every == null ? everyMs : every.toMillis();
             long maxAgeMs =
-                    maxAge == null
-                            ? Math.max(Duration.ofMinutes(5).toMillis(), everyMs * 5 / 2)
-                            : maxAge.toMillis();
+                    kept.getMaxAgeMs() > everyMs
+                            ? kept.getMaxAgeMs()
+                            : Math.max(Duration.ofMinutes(5).toMillis(), everyMs * 5 / 2);
+            maxAgeMs = maxAge == null ? maxAgeMs : maxAge.toMillis();
             if (everyMs < 1_000 || maxAgeMs <= everyMs) {
                 throw new CliException(
                         ExitCode.USAGE,
@@ -217,7 +222,7 @@ final class MirrorSetup {
                     MirrorSettings.newBuilder()
                             .setEveryMs(everyMs)
                             .setMaxAgeMs(maxAgeMs)
-                            .setBytesPerSecond(rate)
+                            .setBytesPerSecond(rate == 0 ? kept.getBytesPerSecond() : rate)
                             .addAllExcluded(excluded)
                             .build();
             if (excluded.size() > EXCLUDED_MAX
