@@ -3,21 +3,25 @@
 # of its own, $N, which is mounted on ./a in the first cluster and on ./b in the second.
 first() { "$KEELFS" "$@" --dir "$D"; }
 second() { "$KEELFS" "$@" --dir "$E"; }
-cleanup() { kill -CONT "$(<"$E/pid/metadata1.pid")"; tail -n 20 mirror.log >&2; umount -l a b; }
+paused=()
+cleanup() { kill -CONT "$(<"$E/pid/metadata1.pid")" "${paused[@]}"; tail -n 20 mirror.log >&2; umount -l a b; }
 
 # attach a|b: mounts the volume, in place of an earlier mount.
 attach() {
     local site=$D; [ "$1" = a ] || site=$E
     if mountpoint -q "$1"; then umount "$1"; fi
-    mkdir -p "$1"; "$KEELFS" mount "$N" "$PWD/$1" --dir "$site" >>mount.log 2>&1 & disown
+    mkdir -p "$1"; "$KEELFS" mount "$N" "$PWD/$1" --dir "$site" >>mount.log 2>&1 & mounter=$!; disown
     await "mountpoint -q $1"
 }
 run_mirror() { "$KEELFS" mirror run "$N" --dir "$D" >>mirror.log 2>&1 & mirror=$!; }
-begin() {
-    first volume create "$N" --replicas 1; second volume create "$N" --replicas 1; attach a
-    install -m 600 /dev/null token; second mirror invite "$N" >token
-    first mirror add --token-file token --every 1s --max-age 15s "$@"
-}
+create() { first volume create "$N" --replicas 1; second volume create "$N" --replicas 1; attach a; }
+add() { install -m 600 /dev/null token; second mirror invite "$N" >token; first mirror add --token-file token "$@"; }
+begin() { create; add --every 1s --max-age 15s "$@"; }
+# field NAME: prints a number of the mirror's status at the first site.
+field() { { first mirror status "$N" --json || true; } | sed -n "s/.*\"$1\" *: *\([0-9]*\).*/\1/p"; }
+# While the pack rules are damaged, each round fails between its stream and its commit.
+damage_rules() { python3 -c 'import os; os.setxattr("a", "security.keelfs.pack", b"damaged")'; }
+mend_rules() { python3 -c 'import os; os.removexattr("a", "security.keelfs.pack")'; }
 # reports first|second TEXT: waits for a text in the mirror's status.
 reports() { await "{ $1 mirror status || true; } | grep '^mirror $N ' >said; grep -q -- '$2' said" || { cat said >&2; return 1; }; }
 listing() { (cd "$1" && find . -printf '%P %y %m %U %G %n %T@ %l\n' | sort && find . -type f -exec md5sum {} + | sort); }
@@ -126,6 +130,58 @@ resumed() {
     kill -9 $mirror; wait $mirror || true; [ ! -e "$(base b)" ]
     run_mirror; follows a b; await 'grep -q " sent in " mirror.log'
     [ "$(sed -n 's/.*: \([0-9]*\)\.. MiB sent.*/\1/p' mirror.log)" -lt 20 ]
+}
+
+uncommitted() {
+    create; second snapshot create keelfs-mirror-uncommitted --volume "$N"
+    add --every 1h; head -c 4M /dev/urandom >a/file; damage_rules; attach b
+    run_mirror; reports first 'rules are damaged'
+    local left; left=$(cd b/.snapshots; echo keelfs-mirror-*); is "$(ls -A b)" ''
+    kill -9 $mirror; wait $mirror || true; mend_rules
+    run_mirror; await 'grep -q " sent in " mirror.log'; reports first holds; cmp a/file b/file
+    is "$left $(grep -c ' MiB sent' mirror.log)" 'keelfs-mirror-before 0'
+    second mirror verify "$N"; await '! ls b/.snapshots | grep -q import'
+}
+
+retried() {
+    begin --rate 1M; run_mirror; reports first holds
+    damage_rules; head -c 5M /dev/urandom >a/file; reports first 'rules are damaged'
+    reports first 'so far; the last round failed: .*rules are damaged'
+}
+
+added_again() {
+    begin --rate 1M; head -c 6M /dev/urandom >a/file
+    add; is "$(field maxAgeSeconds)" 15
+    add --every 1m; is "$(field maxAgeSeconds)" 300
+    run_mirror; await 'grep -q " sent in " mirror.log'
+    [ "$(sed -n 's/.* sent in \([0-9]*\) ms.*/\1/p' mirror.log)" -gt 5000 ]
+}
+
+absent_mount() {
+    begin; echo one >a/file; run_mirror; reports first holds
+    mapfile -t paused < <(echo "$mounter"; pgrep -P "$mounter")
+    unsent '>>a/file' two; kill -STOP "${paused[@]}"
+    local stopped; stopped=$(date +%s%3N)
+    await '(($(suspensions)))'; sleep 3
+    local idle; idle=$(field holdsMs)
+    echo new >new; first put new /new --volume "$N"; await 'second get /new - --volume "$N" 2>/dev/null'
+    is "$((idle > stopped)) $(($(field holdsMs) > stopped))" '0 0'
+    reports second 'is suspended'
+    kill -CONT "${paused[@]}"; await '(($(field holdsMs) > stopped))'
+    is "$(second get /file - --volume "$N" | xargs)" 'one two'
+}
+
+slow_source() {
+    begin; echo one >a/file; run_mirror; reports first holds
+    second mirror promote "$N"; reports first '<- .* holds'
+    D=$E signal STOP metadata1
+    first mirror promote "$N" >promoted 2>&1 & local command=$!
+    sleep 15; D=$E signal CONT metadata1
+    wait $command || { cat promoted >&2; false; }
+    reports first '-> .* holds'; await 'second mirror status "$N" | grep -q "<-"'
+    second mirror promote "$N"; reports first '<- .* holds'
+    D=$E signal STOP metadata1
+    exits 1 first mirror promote "$N"; says 'for 30 s.*if the source is lost, add --force'
 }
 
 # Kills the mirror process and the servers of both sites while the source changes.

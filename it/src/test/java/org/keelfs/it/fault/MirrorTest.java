@@ -60,6 +60,31 @@ final class MirrorTest {
     }
 
     @Test
+    void aRoundWithoutACommitLeavesNoSnapshotAndIsNotSentAgain() {
+        run("uncommitted");
+    }
+
+    @Test
+    void theStatusShowsTheRoundAfterAFailure() {
+        run("retried");
+    }
+
+    @Test
+    void aRepeatedAddKeepsOmittedOptions() {
+        run("added_again");
+    }
+
+    @Test
+    void theCopyAgesWhileAMountCannotStoreItsChanges() {
+        run("absent_mount");
+    }
+
+    @Test
+    void aPlannedSwitchWaitsForASlowSourceButNotForALostOne() {
+        run("slow_source");
+    }
+
+    @Test
     void eachFailureIsOneLineAndTheCopyStaysWhole() {
         run("failures");
     }
