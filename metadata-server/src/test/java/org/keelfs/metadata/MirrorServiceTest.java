@@ -39,7 +39,7 @@ import org.keelfs.wire.proto.SnapshotProto.SnapshotValue;
 
 /** A step of a mirror has all its effects, even if the server ends just after storing its row. */
 @Timeout(60)
-@Tag("commands")
+@Tag("extended")
 final class MirrorServiceTest {
     private static final String ACCOUNT = "mirror-1";
 

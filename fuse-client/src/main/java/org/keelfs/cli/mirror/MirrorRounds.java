@@ -117,7 +117,7 @@ final class MirrorRounds implements AutoCloseable {
         VolumeSnapshots snapshots = source().snapshots();
         ListSnapshotsReply all = snapshots.list(false);
         // The turn is checked after the listing, so no listed snapshot can still become the base.
-        var begin = MirrorRequest.Base.newBuilder().setTurn(to.turn).setHeld(held());
+        var begin = MirrorRequest.Begin.newBuilder().setTurn(to.turn).setHeld(held());
         MirrorState state = to.site.ask(request -> request.setBegin(begin));
         String base = state.getBase();
         var step =
