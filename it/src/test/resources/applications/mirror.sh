@@ -136,7 +136,7 @@ uncommitted() {
     create; second snapshot create keelfs-mirror-uncommitted --volume "$N"
     add --every 1h; head -c 4M /dev/urandom >a/file; damage_rules; attach b
     run_mirror; reports first 'rules are damaged'
-    local left; left=$(cd b/.snapshots; echo keelfs-mirror-*); is "$(ls -A b)" ''
+    local left; left=$(cd b/.snapshots && echo keelfs-mirror-*); is "$(ls -A b)" ''
     kill -9 $mirror; wait $mirror || true; mend_rules
     run_mirror; await 'grep -q " sent in " mirror.log'; reports first holds; cmp a/file b/file
     is "$left $(grep -c ' MiB sent' mirror.log)" 'keelfs-mirror-before 0'
