@@ -245,7 +245,7 @@ final class CacheWalk {
             throw e.errno() == Errno.EPERM
                     ? new CliException(
                             ExitCode.REFUSED,
-                            "only root and the owner of the mount may pin files or empty the cache")
+                            "only root and the owner of the mount may pin files or empty the cache, and not from a container")
                     : e;
         }
         if (!reply.problem().isEmpty()) {

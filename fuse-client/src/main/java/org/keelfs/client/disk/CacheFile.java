@@ -8,10 +8,13 @@ import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.Arrays;
+import java.util.BitSet;
+import java.util.List;
 import org.keelfs.model.Payload;
 import org.keelfs.model.SectorRun;
 import org.keelfs.model.Timestamp;
 import org.keelfs.register.SectorHash;
+import org.keelfs.register.StampRun;
 
 /**
  * The cached sectors of one chunk. Sectors are appended in the order of their arrival, and the file
@@ -132,24 +135,46 @@ final class CacheFile implements Closeable {
         }
     }
 
-    /** Adds those of the sectors that the table lacks. A torn file begins anew. */
-    void add(SectorRun run, Timestamp timestamp, ByteBuffer sectors) throws IOException {
-        long slots = Math.ceilDiv(Math.max(0, channel.size() - SLOTS_AT), SLOT_BYTES);
-        int[] entries = table(run);
-        if (slots + run.count() > SLOTS_MAX || isTorn(entries)) {
+    /**
+     * Adds those sectors that the table lacks. A torn file begins anew.
+     *
+     * @param runs ascending, and without holes
+     * @param sectors the stored sectors of all runs
+     */
+    void add(List<StampRun> runs, ByteBuffer sectors) throws IOException {
+        var span = SectorRun.between(runs.getFirst().run().first(), runs.getLast().run().end());
+        int slots =
+                (int)
+                        Math.min(
+                                SLOTS_MAX,
+                                Math.ceilDiv(Math.max(0, channel.size() - SLOTS_AT), SLOT_BYTES));
+        int[] entries = table(span);
+        if (slots + span.count() > SLOTS_MAX || isTorn(entries)) {
             channel.truncate(0);
             slots = 0;
             Arrays.fill(entries, 0);
         }
-        int hash = hash(timestamp);
-        for (int first = 0, end; first < entries.length; first = end + 1) {
-            long at = slotAt(slots + 1);
-            for (end = first; end < entries.length && !matches(entries[end], hash); end++) {
-                entries[end] = hash | (int) ++slots;
+        var added = new BitSet();
+        int at = 0;
+        int slot = slots;
+        for (StampRun stamp : runs) {
+            int hash = hash(stamp.timestamp());
+            for (int i = stamp.run().first() - span.first();
+                    i < stamp.run().end() - span.first();
+                    i++, at++) {
+                if (!matches(entries[i], hash)) {
+                    entries[i] = hash | ++slot;
+                    added.set(at);
+                }
             }
-            write(sectors.slice(first * SLOT_BYTES, (end - first) * SLOT_BYTES), at);
         }
-        putEntries(run, entries);
+        for (int first = added.nextSetBit(0); first >= 0; ) {
+            int end = added.nextClearBit(first);
+            write(sectors.slice(first * SLOT_BYTES, (end - first) * SLOT_BYTES), slotAt(slots + 1));
+            slots += end - first;
+            first = added.nextSetBit(end);
+        }
+        putEntries(span, entries);
     }
 
     /** Removes the sectors from the table. */

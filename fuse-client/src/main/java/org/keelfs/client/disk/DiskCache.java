@@ -169,14 +169,10 @@ public final class DiskCache implements AutoCloseable {
         sectors.bytes.accept(copy.bytes());
         CacheDirectory.Change change =
                 file -> {
-                    int at = 0;
-                    for (StampRun stamp : sectors.runs) {
-                        if (!stamp.hole()) {
-                            int length = stamp.run().count() * CacheFile.SLOT_BYTES;
-                            file.add(
-                                    stamp.run(), stamp.timestamp(), copy.bytes().slice(at, length));
-                            at += length;
-                        }
+                    if (sectors.length() > 0) {
+                        file.add(
+                                sectors.runs.stream().filter(each -> !each.hole()).toList(),
+                                copy.bytes());
                     }
                     if (sectors.list != null) {
                         file.putList(sectors.list.get());

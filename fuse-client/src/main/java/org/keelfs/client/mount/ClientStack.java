@@ -270,7 +270,7 @@ public final class ClientStack implements AutoCloseable {
                         adapter.jobs(),
                         adapter.record(),
                         new Repacker(io, keeper.keys(), new SessionPacks(session), blocking),
-                        Host.ownId("unix:uid"));
+                        Host::isOwner);
         return new Vfs(
                 session,
                 leases,

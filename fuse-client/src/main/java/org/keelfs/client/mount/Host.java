@@ -5,6 +5,8 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Objects;
+import org.keelfs.client.activity.Processes;
+import org.keelfs.client.api.Call;
 
 /**
  * Identifies the local host and process, for example to tell which mounts share a process ID space
@@ -37,6 +39,12 @@ final class Host {
             // Without /proc the number must differ from those of other mounts.
             return (int) ProcessHandle.current().pid() | Integer.MIN_VALUE;
         }
+    }
+
+    /** Whether the caller is root or the user of this process, and is in no other container. */
+    static boolean isOwner(Call call) {
+        int uid = call.caller().uid();
+        return (uid == 0 || uid == ownId("unix:uid")) && Processes.sharesPidNamespace(call.pid());
     }
 
     /** The uid or gid of this process: that of its directory in proc(5). */

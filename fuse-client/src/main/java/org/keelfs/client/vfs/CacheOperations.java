@@ -3,6 +3,7 @@ package org.keelfs.client.vfs;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
+import java.util.function.Predicate;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.WaitRank;
@@ -22,15 +23,12 @@ import org.keelfs.model.InodeId;
  */
 final class CacheOperations {
     private final VfsParts parts;
-    private final int owner;
+    private final Predicate<Call> isOwner;
     private final ObjectMapper json = new ObjectMapper();
 
-    /**
-     * @param owner the user who runs the mount
-     */
-    CacheOperations(VfsParts parts, int owner) {
+    CacheOperations(VfsParts parts, Predicate<Call> isOwner) {
         this.parts = parts;
-        this.owner = owner;
+        this.isOwner = isOwner;
     }
 
     /**
@@ -52,7 +50,7 @@ final class CacheOperations {
     }
 
     private CacheRequest.Reply reply(Call call, InodeId inode, String name, CacheControl cache) {
-        boolean isPrivileged = call.caller().uid() == 0 || call.caller().uid() == owner;
+        boolean isPrivileged = isOwner.test(call);
         try {
             if (CacheRequest.partOf(name) instanceof Integer part) {
                 FsException.require(isPrivileged, Errno.EPERM, "not the owner of the mount");

@@ -1,7 +1,9 @@
 package org.keelfs.client.vfs;
 
 import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
 import org.keelfs.client.api.AtimePolicy;
+import org.keelfs.client.api.Call;
 import org.keelfs.client.job.Jobs;
 import org.keelfs.client.pack.TruncatedChunks;
 import org.keelfs.client.restart.MountRecord;
@@ -13,7 +15,7 @@ import org.keelfs.client.restart.MountRecord;
  * @param jobs identifies the job of each caller, and whether it is stopped
  * @param record keeps what a successor of this process needs to know
  * @param truncated is told of each chunk that a truncation has shortened
- * @param owner the user who runs the mount
+ * @param isOwner whether a caller is root or the user who runs the mount, and not in a container
  */
 public record VfsOptions(
         AtimePolicy atimePolicy,
@@ -21,4 +23,4 @@ public record VfsOptions(
         Jobs jobs,
         MountRecord record,
         TruncatedChunks truncated,
-        int owner) {}
+        Predicate<Call> isOwner) {}

@@ -135,7 +135,7 @@ final class Dispatch {
             case Opcode.FSYNCDIR -> fsyncdir(x, callers.plain(x, mayBlock));
             case Opcode.ACCESS -> access(x, callers.plain(x, mayBlock));
             case Opcode.STATFS -> statfs(x, callers.plain(x, mayBlock));
-            case Opcode.GETXATTR -> getxattr(x, callers.plain(x, mayBlock));
+            case Opcode.GETXATTR -> getxattr(x, mayBlock);
             case Opcode.LISTXATTR -> listxattr(x, callers.withCredentials(x, 0, mayBlock));
             case Opcode.SETXATTR -> setxattr(x, changingMode(x, mayBlock));
             case Opcode.REMOVEXATTR -> removexattr(x, callers.withCredentials(x, 0, mayBlock));
@@ -571,8 +571,14 @@ final class Dispatch {
         return Encoder.statistics(x.reply(), Exchange.BODY_AT, fs.statfs(call, x.inode()));
     }
 
-    private int getxattr(Exchange x, Call call) {
-        byte[] value = xattr(x, call, x.nameAt(Getxattr.SIZE));
+    private int getxattr(Exchange x, boolean mayBlock) {
+        Name name = x.nameAt(Getxattr.SIZE);
+        // The kernel checks no permission for these, so the mount needs the caller's groups.
+        Call call =
+                name.toString().startsWith("system.keelfs.")
+                        ? callers.withCredentials(x, 0, mayBlock)
+                        : callers.plain(x, mayBlock);
+        byte[] value = xattr(x, call, name);
         int bufferBytes = x.intAt(Getxattr.BYTES);
         if (bufferBytes == 0) {
             return xattrLength(x, value.length);

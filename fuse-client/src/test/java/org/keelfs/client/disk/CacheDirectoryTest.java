@@ -13,12 +13,14 @@ import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.model.SectorRun;
 import org.keelfs.model.Timestamp;
+import org.keelfs.register.StampRun;
 
 /** Which files a disk cache keeps. Each file here has one sector. */
 class CacheDirectoryTest {
@@ -53,8 +55,11 @@ class CacheDirectoryTest {
                 isAskedFor,
                 file ->
                         file.add(
-                                new SectorRun(0, 1),
-                                new Timestamp(1, 1, 1),
+                                List.of(
+                                        new StampRun(
+                                                new SectorRun(0, 1),
+                                                new Timestamp(1, 1, 1),
+                                                false)),
                                 ByteBuffer.allocate(CacheFile.SLOT_BYTES)));
     }
 

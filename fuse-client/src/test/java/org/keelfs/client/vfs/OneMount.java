@@ -75,7 +75,7 @@ final class OneMount implements AutoCloseable {
                                 Jobs.none(),
                                 MountRecord.NONE,
                                 (_, _, _, _) -> {},
-                                0),
+                                _ -> true),
                         server.threads,
                         kernel);
     }

@@ -116,11 +116,14 @@ final class DiskCacheTest {
                 [ $(du -sm $DISK | cut -f1) -le 129 ]
                 cache 0 status; says "cache of $D/mnt3 in $DISK/cache"; says '60.[0-9] MiB pinned'; says '(100 %)'
                 cache 0 status --json $C/a; says '"pinnedBytes" : 52428800'
-                ask() { setpriv --reuid 4242 --regid 4242 --clear-groups getfattr --only-values -n system.keelfs.cache.$1 $2; }
-                (cd $C; chmod 600 b; chmod 644 a; chmod 755 .
+                ask() { setpriv --reuid 4242 --regid 4242 --groups 77 getfattr --only-values -n system.keelfs.cache.$1 $2; }
+                (cd $C; chmod 600 b; chmod 640 a; chgrp 77 a; chmod 755 .
                 ask warm.0.4096 a | grep '"cachedBytes":4096'; ask drop.0.4096 a | grep '"cachedBytes":0'
                 ask status.0.4096 b 2>&1 | grep 'Permission denied' || [ ${PIPESTATUS[1]} = 0 ]
                 for each in pin.0.4096 empty.0; do ask $each a 2>&1 | grep 'not permitted' || [ ${PIPESTATUS[1]} = 0 ]; done)
+                chmod 750 $C; chgrp 77 $C
+                (cd $C; setpriv --reuid 4242 --regid 4242 --groups 77 getfattr -n system.keelfs.usage .)
+                exits 1 unshare --pid --fork getfattr -n system.keelfs.cache.empty.0 $C; says 'not permitted'
                 cache 0 drop $C/a; says 'freed 50.[0-9] MiB'
                 rm -r $A/odd; cache 2 drop --all $C; cache 0 drop --all $D/mnt3
                 cache 0 status $D/mnt3; says '0 B of 128.0 MiB, 0 B pinned'
