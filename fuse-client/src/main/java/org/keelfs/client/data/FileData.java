@@ -101,7 +101,8 @@ public interface FileData {
     /**
      * Returns the number of write-backs of the file that have begun, or -1 while one is in
      * progress. Callers need this because a write-back that runs concurrently with a truncation may
-     * put bytes beyond the new end into a new chunk.
+     * put bytes beyond the new end into a new chunk. {@link #replaced} counts too, so that a clone
+     * notices another clone into its source.
      */
     int writeBacks(InodeId inode);
 

@@ -49,7 +49,7 @@ final class FilePages {
      */
     final Semaphore window = new Semaphore(RunSender.WINDOW_SECTORS);
 
-    /** Write-backs that have begun. */
+    /** Write-backs that have begun, and replacements of chunks. */
     private int writeBacks;
 
     final List<FetchOp> fetches = new ArrayList<>(0);
@@ -112,6 +112,13 @@ final class FilePages {
         this.dirtyFiles = dirtyFiles;
         this.inode = inode;
         this.pool = pool;
+    }
+
+    /** The nodes hold other sectors for this file than before, as after a write-back. */
+    void onReplaced() {
+        try (var _ = lock.hold()) {
+            writeBacks++;
+        }
     }
 
     /** See {@link FileData#writeBacks}. */

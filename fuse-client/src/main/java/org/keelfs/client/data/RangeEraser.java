@@ -100,6 +100,7 @@ final class RangeEraser {
      * afterwards invalidates any fetch that began earlier.
      */
     void replaced(FilePages file, long firstChunk, long endChunk, long deadlineNs) {
+        file.onReplaced();
         io.forgetChunks(file.inode, firstChunk, endChunk);
         long from = splitter.sectorIn(firstChunk, 0);
         drop(file, from, splitter.sectorIn(endChunk, 0), deadlineNs);

@@ -56,6 +56,30 @@ final class BlockCountScenesTest {
         assertEquals(3, sectors(writer, "copy"));
     }
 
+    /** The source is nearly empty when its sectors are counted, and full when it is cloned. */
+    @Scene("programs=0")
+    void aCloneCountsWhatAnotherCloneHasPutIntoItsSource(Simulation run)
+            throws InterruptedException {
+        MountShell shell = MountShell.on(run, 1);
+        shell.write("full", 0, bytes(1, MIB));
+        for (int i = 0; i < 12; i++) {
+            String source = "source" + i;
+            shell.write(source, MIB - PAGE_BYTES, bytes(2, PAGE_BYTES));
+            shell.write("target" + i, 2 * MIB, bytes(3, PAGE_BYTES));
+            Thread filling =
+                    Thread.startVirtualThread(() -> MountShell.on(run, 1).copy("full", source));
+            VirtualTime.sleep(i * MS / 4);
+            shell.copy(source, "target" + i);
+            filling.join();
+        }
+        VirtualTime.sleep(4 * S);
+        MountShell other = MountShell.on(run, 2);
+        for (int i = 0; i < 12; i++) {
+            boolean isFull = other.read("target" + i, 0, 1)[0] == bytes(1, MIB)[0];
+            assertTrue(sectors(other, "target" + i) > (isFull ? CHUNK_SECTORS : 1), "target" + i);
+        }
+    }
+
     @Scene("programs=0")
     void aWriterThatIsCutOffLeavesEnoughBlocks(Simulation run) {
         MountShell writer = sparse(run);
