@@ -130,6 +130,12 @@ final class CacheDirectory {
         return scanned < BUCKETS;
     }
 
+    /** Counts the files of the next bucket again, because somebody else may have deleted some. */
+    void recount() throws IOException {
+        hand = (hand + 1) % BUCKETS;
+        var _ = scan(hand);
+    }
+
     /** Thread-safe. */
     Path path(CacheKey key) {
         return bucketPath(bucket(key)).resolve(key.fileName());

@@ -38,6 +38,9 @@ final class CacheWriter {
 
     private static final long SILENT_NS = TimeUnit.SECONDS.toNanos(10);
 
+    /** Files are counted for so long at a time. */
+    private static final long SCAN_NS = TimeUnit.MILLISECONDS.toNanos(250);
+
     /** Works on the directory. */
     interface Task<T> {
         T run(CacheDirectory directory) throws IOException;
@@ -98,7 +101,7 @@ final class CacheWriter {
                 directory = open;
             }
             if (open.tryLock()) {
-                long untilNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(250);
+                long untilNs = System.nanoTime() + SCAN_NS;
                 while (open.scanMore() && System.nanoTime() - untilNs < 0) {
                     activeNs = System.nanoTime();
                 }
@@ -176,8 +179,17 @@ final class CacheWriter {
     /** Brings the sizes up to date, unless that takes more than a second. */
     void settle() {
         if (!isSilent()) {
-            briefly(this::tick);
+            var _ = submit(CacheWriter::recount);
+ briefly(this::tick);
         }
+    }
+
+    private static boolean recount(CacheDirectory open) throws IOException {
+        long untilNs = System.nanoTime() + SCAN_NS;
+        for (int i = 0; i < CacheDirectory.BUCKETS && System.nanoTime() - untilNs < 0; i++) {
+            open.recount();
+        }
+        return true;
     }
 
     private void briefly(Runnable step) {

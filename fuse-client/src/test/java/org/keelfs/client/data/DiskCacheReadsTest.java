@@ -127,6 +127,13 @@ class DiskCacheReadsTest {
     }
 
     @Test
+    void theStatusNoticesFilesThatSomebodyHasDeleted() throws IOException {
+        assertTrue(disk.freshStatus().usedBytes() > SIZE);
+        Files.delete(cacheFile());
+        await().until(() -> disk.freshStatus().usedBytes() == 0);
+    }
+
+    @Test
     void theDiskHasNoPlaintext() throws IOException {
         String stored = Files.readString(cacheFile(), StandardCharsets.ISO_8859_1);
         assertTrue(stored.length() > SIZE);
