@@ -132,6 +132,18 @@ function showFigures(view) {
 
 const STATES = { up: 'good', silent: 'bad', unreachable: 'bad', 'healing-away': 'bad', draining: 'warn', maintenance: 'warn' };
 
+function showClasses(classes) {
+  $('classes').hidden = !classes.length;
+  fill($('classes').querySelector('table'), classes.map(({ name, nodes, hosts, space, misplacedChunks, misplacedBytes }) => [
+    name,
+    String(nodes),
+    String(hosts),
+    [bytes(space.freeBytes), space.freeBytes < space.totalBytes / 10 ? 'bad' : ''],
+    bytes(space.totalBytes),
+    misplacedChunks === null ? 'counting' : [bytes(misplacedBytes), misplacedChunks ? 'warn' : ''],
+  ]));
+}
+
 function showNodes(cluster) {
   const healing = cluster.healing;
   $('healing').firstElementChild.textContent = healing.paused ? 'Healing is paused.'
@@ -147,7 +159,7 @@ function showNodes(cluster) {
   const used = up.filter((node) => node.totalBytes).map((node) => Math.ceil(100 - 100 * node.freeBytes / node.totalBytes));
   const disks = used.length ? `, and the fullest disk has ${Math.max(...used)} % in use` : '';
   fillFirst('nodes', nodes.map((node) => [
-    noted(label(node, nodes), node.address),
+    noted(label(node, nodes), node.diskClass === 'none' ? node.address : `${node.address}, ${node.diskClass}`),
     node.rack || '-',
     [node.state === 'silent' ? `down for ${Math.round(node.silentSeconds)} s` : node.state, STATES[node.state] ?? ''],
     node.diskFailing ? ['failing: replace it', 'bad']
@@ -312,6 +324,7 @@ async function start() {
     last = Date.now();
     showHealth(view);
     showFigures(view);
+    showClasses(view.cluster.classes);
     showNodes(view.cluster);
     showServers(view.cluster.metadataServers);
     showMounts(view.cluster);

@@ -77,6 +77,11 @@ public enum Metric {
             "keelfs_cluster_space_bytes",
             "Disk space of all storage nodes: total, free for new chunks, and stored by Keelfs",
             "kind"),
+    CLASS_SPACE(
+            "keelfs_class_space_bytes",
+            "Space of a disk class: total, free for new chunks, and misplaced on other classes",
+            "class",
+            "kind"),
     NODE_UP("keelfs_node_up", "1: the storage node sends heartbeats", "node"),
     NODE_SPACE("keelfs_node_space_bytes", "Space of a node's disk: total and free", "node", "kind"),
     NODE_THROUGHPUT(

@@ -46,7 +46,8 @@ public final class FragmentLabel {
     }
 
     private static PackValue withoutPlaces(PackRow pack) {
-        PackValue.Builder row = PackCodec.encode(pack).toBuilder().clearReferences();
+        PackValue.Builder row =
+                PackCodec.encode(pack).toBuilder().clearReferences().clearDiskClass();
         row.getFragmentsBuilderList().forEach(each -> each.clearId().clearNode().clearEpoch());
         return row.build();
     }

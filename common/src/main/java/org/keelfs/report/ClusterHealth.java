@@ -229,6 +229,7 @@ public record ClusterHealth(StatusReply status) {
         }
         addMembers(all);
         addSpace(all);
+        all.addAll(ClassReport.problems(status));
         all.addAll(SnapshotReport.problems(status));
         all.addAll(MirrorReport.problems(status));
         all.addAll(ReplicationReport.problems(status));
@@ -471,11 +472,12 @@ public record ClusterHealth(StatusReply status) {
         all.add(new Concern("port:" + node.getNode(), text, Duration.ofMinutes(1)));
     }
 
-    /** The median of the other nodes' p99. */
+    /** The median p99 of the other nodes of the same disk class. */
     private long usualSyncUs(NodeStatus but) {
         long[] others =
                 status.getNodesList().stream()
                         .filter(node -> node.getNode() != but.getNode())
+                        .filter(node -> node.getDiskClass().equals(but.getDiskClass()))
                         .mapToLong(NodeStatus::getSyncP99Us)
                         .filter(us -> us > 0)
                         .sorted()
@@ -502,20 +504,24 @@ public record ClusterHealth(StatusReply status) {
                         .sum();
     }
 
-    private void addSpace(List<Concern> all) {
+    /** Whether less than this percentage of the space is free. */
+    boolean hasLessFree(int percent) {
         long free = status.getFreeBytes();
-        long total = status.getUsedBytes() - usedOnAbsentNodes() + free;
-        if (free * 100 < total * 20) {
+        return free * 100 < (status.getUsedBytes() - usedOnAbsentNodes() + free) * percent;
+    }
+
+    private void addSpace(List<Concern> all) {
+        if (hasLessFree(20)) {
             String text = "less than 20 % of all space is free: add nodes or delete files";
             all.add(new Concern("space:80", text, Duration.ZERO));
         }
-        if (free * 100 < total * 10) {
+        if (hasLessFree(10)) {
             String text = "less than 10 % of all space is free: writes will fail soon";
             all.add(new Concern("space:90", text, Duration.ZERO));
         }
         long snapshots = status.getSnapshots().getSnapshots();
         if (snapshots > 0
-                && (free * 100 < total * 20
+                && (hasLessFree(20)
                         || status.getMetadataFreeBytes() * 100
                                 < status.getMetadataTotalBytes() * FREE_MIN)) {
             String text =

@@ -127,6 +127,7 @@ import org.keelfs.wire.proto.MetadataProto.SealedReply;
 import org.keelfs.wire.proto.MetadataProto.SealedRequest;
 import org.keelfs.wire.proto.MetadataProto.SetBackupKeyReply;
 import org.keelfs.wire.proto.MetadataProto.SetBackupKeyRequest;
+import org.keelfs.wire.proto.MetadataProto.SetNodeClassRequest;
 import org.keelfs.wire.proto.MetadataProto.SingleMetadataReply;
 import org.keelfs.wire.proto.MetadataProto.SingleMetadataRequest;
 import org.keelfs.wire.proto.MetadataProto.StatfsReply;
@@ -527,6 +528,16 @@ public final class Rpcs {
                     300,
                     "ACCEPT_NODE",
                     AcceptNodeRequest.class,
+                    NodeReply.class,
+                    toMetadataServer(ADMIN),
+                    WAITS_FOR_NODES);
+
+    /** Sets the disk class of a storage node. */
+    public static final Rpc<SetNodeClassRequest, NodeReply> SET_NODE_CLASS =
+            declare(
+                    310,
+                    "SET_NODE_CLASS",
+                    SetNodeClassRequest.class,
                     NodeReply.class,
                     toMetadataServer(ADMIN),
                     WAITS_FOR_NODES);

@@ -61,5 +61,7 @@ public enum Counter {
     /** The number of hidden snapshots among {@link #SNAPSHOTS}. */
     HIDDEN_SNAPSHOTS,
     /** Nonzero if an administrator has chosen to run only one metadata server. */
-    SINGLE_METADATA
+    SINGLE_METADATA,
+    /** Nonzero once a volume or a pack has had a disk class. Until then, classes have no effect. */
+    DISK_CLASSES
 }

@@ -1,5 +1,7 @@
 package org.keelfs.schema;
 
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
 import org.keelfs.base.KnownRelease;
 
 /**
@@ -27,5 +29,13 @@ public final class MetadataFormat {
     /** Whether the rows that this release introduces may be written. */
     public static boolean isNewest(NamespaceTables tables) {
         return of(tables) >= NEWEST;
+    }
+
+    /** Throws EBUSY while an older leader could be elected, which would ignore disk classes. */
+    public static void requireDiskClasses(NamespaceTables tables) {
+        FsException.require(
+                isNewest(tables),
+                Errno.EBUSY,
+                "disk classes need release 0.4.0: upgrade all metadata servers first");
     }
 }

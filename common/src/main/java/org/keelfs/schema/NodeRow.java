@@ -1,6 +1,7 @@
 package org.keelfs.schema;
 
 import java.util.List;
+import org.keelfs.model.DiskClass;
 import org.keelfs.model.NodeId;
 import org.keelfs.register.NonVoting;
 
@@ -27,6 +28,7 @@ import org.keelfs.register.NonVoting;
  * @param maintainedUntilMs end of its maintenance window, in milliseconds since 1970; until then
  *     its chunks are not moved while it is unreachable
  * @param comparison the state of the comparison of its replicas with the others
+ * @param diskClass the kind of its disk
  */
 public record NodeRow(
         NodeId id,
@@ -45,7 +47,8 @@ public record NodeRow(
         String hostname,
         int replacement,
         long maintainedUntilMs,
-        Comparison comparison) {
+        Comparison comparison,
+        DiskClass diskClass) {
     /**
      * What the next leader has to know about the comparisons of a node's replicas.
      *
@@ -85,6 +88,15 @@ public record NodeRow(
 
     /** Returns a copy of this row with another rack or host. */
     public NodeRow locatedAt(Location location) {
+        return with(location, diskClass);
+    }
+
+    /** Returns a copy of this row with another disk class. */
+    public NodeRow withClass(DiskClass next) {
+        return with(location(), next);
+    }
+
+    private NodeRow with(Location location, DiskClass newClass) {
         return new NodeRow(
                 id,
                 storeIdentity,
@@ -102,7 +114,8 @@ public record NodeRow(
                 location.hostname,
                 replacement,
                 maintainedUntilMs,
-                comparison);
+                comparison,
+                newClass);
     }
 
     /** Returns a copy that records the longer log that the node has reported. */
@@ -156,6 +169,7 @@ public record NodeRow(
                 hostname,
                 newReplacement,
                 newMaintainedUntilMs,
-                newComparison);
+                newComparison,
+                diskClass);
     }
 }

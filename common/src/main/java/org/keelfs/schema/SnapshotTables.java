@@ -60,6 +60,9 @@ public interface SnapshotTables {
      */
     long heldBytes(SnapshotRow row);
 
+    /** Bytes that a file took in a snapshot, or 0 if no layer has saved its inode. */
+    long spaceOf(InodeId file, int snapshot);
+
     /** Makes a position a hole in all layers that have saved this chunk there. */
     void dropSaved(int volume, ChunkPosition at, ChunkId chunk);
 

@@ -19,6 +19,7 @@ import org.keelfs.model.InodeId;
  *     each change
  * @param replicasChosen whether a lower replica count was set although the cluster had enough nodes
  *     for {@link #SAFE_REPLICAS}
+ * @param classes the disk classes for its chunks
  */
 public record VolumeRow(
         int id,
@@ -29,7 +30,8 @@ public record VolumeRow(
         InodeId root,
         @Nullable VolumeOwner owner,
         int resizing,
-        boolean replicasChosen) {
+        boolean replicasChosen,
+        VolumeClasses classes) {
     /** The fewest replicas of which a majority survives a lost node. */
     public static final int SAFE_REPLICAS = 3;
 
@@ -42,7 +44,7 @@ public record VolumeRow(
             byte[] keyring,
             InodeId root,
             @Nullable VolumeOwner owner) {
-        this(id, name, chunkBytes, replicas, keyring, root, owner, 0, false);
+        this(id, name, chunkBytes, replicas, keyring, root, owner, 0, false, VolumeClasses.NONE);
     }
 
     /** A volume with a password. */
@@ -62,13 +64,31 @@ public record VolumeRow(
     /** This private volume after a change of its keys. */
     public VolumeRow withOwner(VolumeOwner next) {
         return new VolumeRow(
-                id, name, chunkBytes, replicas, keyring, root, next, resizing, replicasChosen);
+                id,
+                name,
+                chunkBytes,
+                replicas,
+                keyring,
+                root,
+                next,
+                resizing,
+                replicasChosen,
+                classes);
     }
 
     /** Returns a copy with another keyring. */
     public VolumeRow withKeyring(byte[] other) {
         return new VolumeRow(
-                id, name, chunkBytes, replicas, other, root, owner, resizing, replicasChosen);
+                id,
+                name,
+                chunkBytes,
+                replicas,
+                other,
+                root,
+                owner,
+                resizing,
+                replicasChosen,
+                classes);
     }
 
     /**
@@ -84,7 +104,8 @@ public record VolumeRow(
                                         .distinct()
                                         .count()
                                 >= SAFE_REPLICAS;
-        return new VolumeRow(id, name, chunkBytes, count, keyring, root, owner, resizing, chosen);
+        return new VolumeRow(
+                id, name, chunkBytes, count, keyring, root, owner, resizing, chosen, classes);
     }
 
     /**
@@ -98,6 +119,30 @@ public record VolumeRow(
     /** This row with another value of {@link #resizing()}. */
     public VolumeRow withResizing(int value) {
         return new VolumeRow(
-                id, name, chunkBytes, replicas, keyring, root, owner, value, replicasChosen);
+                id,
+                name,
+                chunkBytes,
+                replicas,
+                keyring,
+                root,
+                owner,
+                value,
+                replicasChosen,
+                classes);
+    }
+
+    /** This row with other disk classes. */
+    public VolumeRow withClasses(VolumeClasses next) {
+        return new VolumeRow(
+                id,
+                name,
+                chunkBytes,
+                replicas,
+                keyring,
+                root,
+                owner,
+                resizing,
+                replicasChosen,
+                next);
     }
 }

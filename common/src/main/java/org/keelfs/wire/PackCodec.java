@@ -3,6 +3,7 @@ package org.keelfs.wire;
 import com.google.protobuf.ByteString;
 import java.util.List;
 import org.keelfs.model.ChunkId;
+import org.keelfs.model.DiskClass;
 import org.keelfs.model.ErasureCode;
 import org.keelfs.model.NodeId;
 import org.keelfs.register.Digest;
@@ -50,7 +51,8 @@ public final class PackCodec {
                         .setEpoch(row.epoch())
                         .setReplicas(row.replicas())
                         .setForm(encode(row.form()))
-                        .setReferences(row.references());
+                        .setReferences(row.references())
+                        .setDiskClass(row.diskClass().field());
         for (Fragment each : row.fragments()) {
             out.addFragments(
                     FragmentValue.newBuilder()
@@ -80,7 +82,8 @@ public final class PackCodec {
                 in.getReplicas(),
                 decode(in.getForm()),
                 fragments,
-                in.getReferences());
+                in.getReferences(),
+                DiskClass.parse(in.getDiskClass()));
     }
 
     public static PackNameValue encode(PackName name) {

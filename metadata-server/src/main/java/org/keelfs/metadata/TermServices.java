@@ -81,8 +81,8 @@ import org.keelfs.metadata.transaction.ReserveEpochsTransaction;
 import org.keelfs.metadata.users.MirrorSessions;
 import org.keelfs.metadata.users.Narrowings;
 import org.keelfs.metadata.users.UserService;
-import org.keelfs.metadata.volume.ReplicaCountService;
 import org.keelfs.metadata.volume.VolumeService;
+import org.keelfs.metadata.volume.VolumeSetService;
 import org.keelfs.metrics.Meters;
 import org.keelfs.metrics.Metric;
 import org.keelfs.rpc.RpcClient;
@@ -336,8 +336,11 @@ final class TermServices {
         add(volumes::addTo, volumes::tick);
         add(new QuotaLists(log, readers)::addTo);
         add(
-                new ReplicaCountService(context, nodes, marks)::addTo,
-                () -> healer.resizes().tick(readers));
+                new VolumeSetService(context, nodes, marks, healer.classMoves(), readers)::addTo,
+                () -> {
+                    healer.resizes().tick(readers);
+                    healer.classMoves().tick(readers);
+                });
     }
 
     private NodeArrival addNodes(

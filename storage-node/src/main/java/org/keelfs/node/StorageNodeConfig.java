@@ -6,8 +6,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Set;
 import java.util.UUID;
+import org.keelfs.base.FsException;
 import org.keelfs.config.ConfigException;
 import org.keelfs.config.Setting;
+import org.keelfs.model.DiskClass;
 import org.keelfs.node.store.StoreOptions;
 import org.keelfs.process.HeapLimit;
 
@@ -42,6 +44,11 @@ public record StorageNodeConfig(
                                         + " few hosts. Empty: the name of this host",
                         value = "")
                 String hostname,
+        @Setting(
+                        doc =
+                                "Disk class with which this node first joins: nvme, ssd, hdd or none. Later, only `keelfs node set` changes it",
+                        value = "none")
+                String diskClass,
         @Setting(doc = "Host of the metadata server", value = "127.0.0.1") String metadataHost,
         @Setting(doc = "Port of the metadata server", min = 1, max = 65_535) int metadataPort,
         @Setting(doc = "Certificate of the cluster's CA (PEM)") Path ca,
@@ -131,6 +138,11 @@ public record StorageNodeConfig(
     private static final Path BOOT_ID = Path.of("/proc/sys/kernel/random/boot_id");
 
     public StorageNodeConfig {
+        try {
+            diskClass = DiskClass.parse(diskClass).toString();
+        } catch (FsException e) {
+            throw new ConfigException("disk-class: " + e.getMessage());
+        }
         if (advertisedHost.isEmpty() && WILDCARDS.contains(host)) {
             throw new ConfigException(
                     "host " + host + " needs advertised-host: the address that clients are told");

@@ -37,6 +37,7 @@ record StoreReports(
                 .setHost(config.reachableHost())
                 .setPort(port)
                 .setRack(config.rack())
+                .setDiskClass(config.diskClass())
                 .setHostname(config.failsWith())
                 .setStoreIdentity(ByteString.copyFrom(identity.identity()))
                 .setTotalBytes(store.totalBytes())

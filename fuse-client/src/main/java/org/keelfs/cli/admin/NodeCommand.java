@@ -6,6 +6,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
 import org.keelfs.base.Poll;
+import org.keelfs.base.Printable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.InterruptNotice;
@@ -14,6 +15,7 @@ import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.TerminalLine;
 import org.keelfs.cli.session.AdminOptions;
 import org.keelfs.cli.session.UnitOptions;
+import org.keelfs.model.DiskClass;
 import org.keelfs.model.NodeId;
 import org.keelfs.report.ClusterReport;
 import org.keelfs.report.Units;
@@ -22,6 +24,7 @@ import org.keelfs.wire.proto.MetadataProto.ChangeNodeRequest;
 import org.keelfs.wire.proto.MetadataProto.NodeDuty;
 import org.keelfs.wire.proto.MetadataProto.NodeReply;
 import org.keelfs.wire.proto.MetadataProto.RemoveNodeRequest;
+import org.keelfs.wire.proto.MetadataProto.SetNodeClassRequest;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -35,6 +38,7 @@ import picocli.CommandLine.Parameters;
             NodeCommand.Replace.class,
             NodeCommand.Maintenance.class,
             NodeCommand.Accept.class,
+            NodeCommand.SetClass.class,
             NodeCommand.Remove.class,
             NodeTurn.class
         })
@@ -315,6 +319,42 @@ public class NodeCommand {
             try (var server = target.admin.connect()) {
                 NodeReply reply = server.acceptNode(request.build());
                 return target.say(reply, reply.getMessage());
+            }
+        }
+    }
+
+    @Command(
+            name = "set",
+            footer = "%nExample: keelfs node set node3 --class ssd",
+            description = {
+                "Sets the disk class of a storage node.",
+                "Data that belongs on another class then leaves the node."
+            })
+    static final class SetClass implements Callable<Integer> {
+        @Mixin Target target = new Target();
+
+        @Option(
+                names = "--class",
+                paramLabel = "CLASS",
+                required = true,
+                converter = UnitOptions.ClassConverter.class,
+                description = "nvme, ssd, hdd or none.")
+        DiskClass diskClass = DiskClass.NONE;
+
+        @Override
+        public Integer call() throws Exception {
+            target.check();
+            var request =
+                    SetNodeClassRequest.newBuilder()
+                            .setNode(target.node)
+                            .setId(target.id)
+                            .setDiskClass(diskClass.toString());
+            try (var server = target.admin.connect()) {
+                NodeReply reply = server.setNodeClass(request.build());
+                if (!reply.getMessage().isEmpty()) {
+                    System.err.println("warning: " + Printable.of(reply.getMessage()));
+                }
+                return target.say(reply, "has class " + diskClass);
             }
         }
     }

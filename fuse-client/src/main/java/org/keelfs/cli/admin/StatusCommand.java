@@ -1,5 +1,6 @@
 package org.keelfs.cli.admin;
 
+import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -14,6 +15,7 @@ import org.keelfs.cli.output.Table;
 import org.keelfs.cli.session.AdminOptions;
 import org.keelfs.cli.volume.VolumeListing;
 import org.keelfs.report.BackupReport;
+import org.keelfs.report.ClassReport;
 import org.keelfs.report.ClusterHealth;
 import org.keelfs.report.ClusterReport;
 import org.keelfs.report.MembersReport;
@@ -124,6 +126,9 @@ public final class StatusCommand implements Callable<Integer> {
         } else {
             nodes(status).print();
         }
+        if (status.getClassesCount() > 0) {
+            classes(status).print();
+        }
         if (status.getMembersCount() > 1) {
             metadataServers(status).print();
         }
@@ -214,23 +219,47 @@ public final class StatusCommand implements Callable<Integer> {
         return table;
     }
 
-    /** The table of the storage nodes. */
+    private static Table classes(StatusReply status) {
+        var table = new Table().left("CLASS").right("NODES", "HOSTS", "FREE", "TOTAL", "MISPLACED");
+        for (ClassReport each : ClassReport.of(status)) {
+            table.add(
+                    each.name(),
+                    each.nodes(),
+                    each.hosts(),
+                    Units.bytes(each.space().freeBytes()),
+                    Units.bytes(each.space().totalBytes()),
+                    each.misplacedChunks() == null
+                            ? "counting"
+                            : Units.bytes(each.misplacedBytes()));
+        }
+        return table;
+    }
+
+    /** The table of the storage nodes. It has a column for the class only if a node has one. */
     static Table nodes(StatusReply status) {
         var table =
                 new Table()
                         .left("ID", "NODE", "ADDRESS", "RACK", "STATE")
                         .right("FREE", "TOTAL", "CHUNKS", "THROUGHPUT");
+        boolean hasClasses =
+                status.getNodesList().stream().anyMatch(node -> !node.getDiskClass().isEmpty());
+        if (hasClasses) {
+            var _ = table.left("CLASS");
+        }
         for (NodeStatus node : status.getNodesList()) {
-            table.add(
-                    node.getNode(),
-                    node.getName(),
-                    Endpoints.of(node.getHost(), node.getPort()),
-                    node.getRack().isEmpty() ? "-" : node.getRack(),
-                    ClusterHealth.state(node),
-                    Units.bytes(node.getFreeBytes()),
-                    Units.bytes(node.getTotalBytes()),
-                    node.getChunks(),
-                    Units.bytes(node.getBytesPerSecond()) + "/s");
+            Object[] cells = {
+                node.getNode(),
+                node.getName(),
+                Endpoints.of(node.getHost(), node.getPort()),
+                node.getRack().isEmpty() ? "-" : node.getRack(),
+                ClusterHealth.state(node),
+                Units.bytes(node.getFreeBytes()),
+                Units.bytes(node.getTotalBytes()),
+                node.getChunks(),
+                Units.bytes(node.getBytesPerSecond()) + "/s",
+                ClassReport.name(node.getDiskClass())
+            };
+            table.add(hasClasses ? cells : Arrays.copyOf(cells, cells.length - 1));
         }
         return table;
     }

@@ -51,9 +51,10 @@ public final class ClusterCommand {
 
         @Option(
                 names = "--node",
-                paramLabel = "DIR",
-                description = "Runs a storage node on this disk, in DIR/keelfs; may be repeated.")
-        List<Path> disks = new ArrayList<>();
+                paramLabel = "DIR[:CLASS]",
+                description =
+                        "Runs a storage node on this disk, in DIR/keelfs; may be repeated. CLASS is nvme, ssd, hdd or none; default: ssd or hdd, as the kernel reports.")
+        List<Path> nodes = new ArrayList<>();
 
         @Option(
                 names = "--rack",
@@ -66,6 +67,14 @@ public final class ClusterCommand {
 
         /** A node with a longer name could not register (metadata.proto). */
         private static final int RACK_BYTES_MAX = 255;
+
+        List<NodeDisk> nodeDisks() {
+            return nodes.stream().map(NodeDisk::parse).toList();
+        }
+
+        List<Path> disks() {
+            return nodeDisks().stream().map(NodeDisk::directory).toList();
+        }
 
         /** The argument that a suggested command needs in order to use the same directory. */
         String dirArgument() {
@@ -83,7 +92,7 @@ public final class ClusterCommand {
                         "the name of a rack has at most " + RACK_BYTES_MAX + " bytes");
             }
             InstallPaths paths = InstallPaths.of(dir);
-            for (Path disk : disks) {
+            for (Path disk : disks()) {
                 // The nodes' system user becomes the owner of the store and of everything in it.
                 Path store = ConfigFiles.storeOn(disk);
                 if (!foreground

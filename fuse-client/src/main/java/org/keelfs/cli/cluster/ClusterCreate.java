@@ -114,7 +114,7 @@ final class ClusterCreate implements Callable<Integer> {
         if (host != null) {
             host = ThisHost.own(host);
         }
-        ClusterCommand.requireDirectories(options.disks);
+        ClusterCommand.requireDirectories(options.disks());
         try (Services services = options.services()) {
             ConfigFiles files = options.files();
             files.prepare();
@@ -174,7 +174,7 @@ final class ClusterCreate implements Callable<Integer> {
                     Plural.of(present, "replica"));
         }
         if (present > 1
-                && present > Math.max(options.disks.size(), server.status().getNodesCount())) {
+                && present > Math.max(options.disks().size(), server.status().getNodesCount())) {
             System.err.printf(
                     "main takes data when %d storage nodes have joined; to use it with a single node: keelfs volume set main --replicas 1%s%n",
                     present, options.dirArgument());
@@ -186,7 +186,7 @@ final class ClusterCreate implements Callable<Integer> {
         if (!hasPeers(files)) {
             configureFirstHost(files, authority);
         } else {
-            for (Path disk : options.disks) {
+            for (Path disk : options.disks()) {
                 if (files.nodeOn(disk) == null) {
                     throw new CliException(
                             ExitCode.USAGE,
@@ -222,8 +222,11 @@ final class ClusterCreate implements Callable<Integer> {
         issue(authority, "admin", Role.ADMIN);
         files.admin("admin", server);
         String hostname = ThisHost.name();
-        for (Path disk : options.disks) {
-            if (files.nodeOn(disk) == null) {
+        for (NodeDisk each : options.nodeDisks()) {
+            Path disk = each.directory();
+            if (files.nodeOn(disk) != null) {
+                each.onKnown();
+            } else {
                 String node = authority.freeName(hostname + "-node", _ -> false);
                 KeyRequest key = KeyRequest.create();
                 var issued = authority.certify(node, Role.NODE, List.of(), key.encoded());
@@ -232,7 +235,8 @@ final class ClusterCreate implements Callable<Integer> {
                         files.keep(
                                 new TlsIdentity(authority.certificate(), issued, key.key()),
                                 List.of());
-                files.node(files.nextNode(), node, disk, address, options.rack, server);
+                files.node(node, disk, each.diskClass(), address, options.rack, server);
+                each.announce(node);
             }
         }
         issue(authority, hostname + "-client1", Role.CLIENT);

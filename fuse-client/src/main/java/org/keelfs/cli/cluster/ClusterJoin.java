@@ -110,7 +110,7 @@ final class ClusterJoin implements Callable<Integer> {
 
     @Override
     public Integer call() throws Exception {
-        List<Path> disks = options.disks;
+        List<Path> disks = options.disks();
         ConfigFiles files = site == null ? options.files() : filesOfSite(site);
         // Without options, a host rejoins with the roles that it already has.
         boolean again = disks.isEmpty() && !client && !metadata;
@@ -155,7 +155,7 @@ final class ClusterJoin implements Callable<Integer> {
 
     private ConfigFiles filesOfSite(String name) {
         var paths = InstallPaths.of(InstallPaths.siteDirectory(options.dir, name));
-        if (metadata || !options.disks.isEmpty() || !(client || Files.exists(paths.client()))) {
+        if (metadata || !options.disks().isEmpty() || !(client || Files.exists(paths.client()))) {
             throw new CliException(
                     ExitCode.USAGE, "--site needs --client, and takes no --node or --metadata");
         }
@@ -163,7 +163,7 @@ final class ClusterJoin implements Callable<Integer> {
     }
 
     private void checkServerOptions() {
-        if (!metadata && options.disks.isEmpty() && (host != null || port != null)) {
+        if (!metadata && options.disks().isEmpty() && (host != null || port != null)) {
             throw new CliException(ExitCode.USAGE, "--host and --port need --metadata or --node");
         }
         if (port != null && (port < 1 || port > NewServer.PORT_MAX)) {
@@ -238,10 +238,12 @@ final class ClusterJoin implements Callable<Integer> {
                         new InterruptNotice(
                                 "the certificates are stored first; then run the same command again, for the steps that are left",
                                 CERTIFICATE_GRACE)) {
-            List<Path> fresh = new ArrayList<>();
-            for (Path disk : options.disks) {
-                if (files.nodeOn(disk) == null) {
+            List<NodeDisk> fresh = new ArrayList<>();
+            for (NodeDisk disk : options.nodeDisks()) {
+                if (files.nodeOn(disk.directory()) == null) {
                     fresh.add(disk);
+                } else {
+                    disk.onKnown();
                 }
             }
             obtainCertificates(files, invitation, fresh, toRenew(files, processes));
@@ -272,7 +274,7 @@ final class ClusterJoin implements Callable<Integer> {
     private void obtainCertificates(
             ConfigFiles files,
             JoinToken invitation,
-            List<Path> fresh,
+            List<NodeDisk> fresh,
             Map<Path, X509Certificate> expired)
             throws IOException, InterruptedException, CertificateEncodingException {
         boolean newClient =
@@ -294,7 +296,7 @@ final class ClusterJoin implements Callable<Integer> {
             return;
         }
         List<KeyRequest> nodeKeys = new ArrayList<>();
-        for (Path _ : fresh) {
+        for (NodeDisk _ : fresh) {
             nodeKeys.add(KeyRequest.create());
         }
         KeyRequest clientKey = KeyRequest.create();
@@ -333,7 +335,8 @@ final class ClusterJoin implements Callable<Integer> {
      * Returns the metadata server that was asked for, or the one that a new storage host offers in
      * case the cluster needs it.
      */
-    private @Nullable NewServer newServer(ConfigFiles files, List<Path> fresh) throws IOException {
+    private @Nullable NewServer newServer(ConfigFiles files, List<NodeDisk> fresh)
+            throws IOException {
         if (!files.names("metadata").isEmpty() && !outdated.contains(NewServer.CONFIG)) {
             return null;
         }
@@ -404,20 +407,20 @@ final class ClusterJoin implements Callable<Integer> {
     private void keepNodes(
             ConfigFiles files,
             JoinClient.Admitted admitted,
-            List<Path> disks,
+            List<NodeDisk> disks,
             List<KeyRequest> keys)
             throws IOException {
         JoinReply reply = admitted.reply();
         for (int i = 0; i < disks.size(); i++) {
             String name = keep(files, reply, reply.getNodeCertificates(i), keys.get(i));
             files.node(
-                    files.nextNode(),
                     name,
-                    disks.get(i),
+                    disks.get(i).directory(),
+                    disks.get(i).diskClass(),
                     admitted.ownAddress(),
                     options.rack,
                     admitted.leader());
-            System.err.printf("the node of %s is %s%n", disks.get(i), name);
+            disks.get(i).announce(name);
         }
     }
 

@@ -84,7 +84,7 @@ public final class PutCommand implements Callable<Integer> {
             PackOptions form =
                     code == null
                             ? formByRule(session)
-                            : new PackOptions(code, parity.lz4(), dedup, 0);
+                            : new PackOptions(code, parity.lz4(), dedup, 0, parity.diskClass());
             try {
                 if (form == null) {
                     session.files()
@@ -123,7 +123,7 @@ public final class PutCommand implements Callable<Integer> {
             return null;
         }
         try (Packer packer = session.packer()) {
-            packer.requireNodes(rule.code());
+            packer.requireNodes(rule.code(), rule.wantedClass());
         } catch (FsException e) {
             // Fall back to replicas. A mount would store replicas too, and a user with the role
             // writer may not change the rule.
@@ -138,7 +138,7 @@ public final class PutCommand implements Callable<Integer> {
             VolumeSession session, PackOptions form, ReadableByteChannel from, Progress progress)
             throws IOException {
         try (Packer packer = session.packer()) {
-            packer.requireNodes(form.code());
+            packer.requireNodes(form.code(), form.diskClass());
             var upload = new PackedUpload(session, packer, form);
             session.files()
                     .createAtomically(

@@ -38,6 +38,7 @@ import org.keelfs.cli.session.ClientSettings;
 import org.keelfs.config.ConfigException;
 import org.keelfs.config.ConfigFile;
 import org.keelfs.config.SecretFile;
+import org.keelfs.model.DiskClass;
 import org.keelfs.rpc.MemberList;
 import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.pki.PemFile;
@@ -231,14 +232,16 @@ public record ConfigFiles(InstallPaths paths) {
      * @param host the address at which others reach this host
      * @param rack the node's rack, or empty for the default
      */
-    public void node(int number, String name, Path disk, String host, String rack, Metadata server)
+    public void node(
+            String name, Path disk, DiskClass diskClass, String host, String rack, Metadata server)
             throws IOException {
         write(
-                "node" + number,
+                "node" + nextNode(),
                 "storage-node",
                 "name: " + name,
                 "host: " + quoted(host),
                 "port: " + freePort(host, NODE_PORT),
+                "disk-class: " + diskClass,
                 rack.isEmpty() ? "# rack: rack1" : "rack: " + quoted(rack),
                 "hostname: " + quoted(host),
                 "data-dir: " + quoted(storeOn(disk)),

@@ -7,6 +7,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
 import java.util.stream.Gatherers;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
@@ -61,6 +62,7 @@ public final class LayoutCommand implements Callable<Integer> {
      *
      * @param replicas the nodes with replicas; if the chunk has a pack, they hold the sectors that
      *     were written after packing
+     * @param classes the disk class of each of its nodes that has one
      * @param error why the chunk or its pack cannot be read, or null if it can
      */
     private record ListedChunk(
@@ -68,6 +70,7 @@ public final class LayoutCommand implements Callable<Integer> {
             long offset,
             List<String> replicas,
             @Nullable ListedPack pack,
+            Map<String, String> classes,
             @Nullable String error) {
         String form() {
             if (pack == null) {
@@ -82,10 +85,16 @@ public final class LayoutCommand implements Callable<Integer> {
         }
 
         String nodes() {
-            String above = String.join(",", replicas);
+            String above = list(replicas);
             return pack == null
                     ? above
-                    : (above.isEmpty() ? "" : above + " over ") + String.join(",", pack.nodes);
+                    : (above.isEmpty() ? "" : above + " over ") + list(pack.nodes);
+        }
+
+        private String list(List<String> nodes) {
+            return nodes.stream()
+                    .map(node -> classes.containsKey(node) ? node + ":" + classes.get(node) : node)
+                    .collect(Collectors.joining(","));
         }
     }
 
@@ -167,7 +176,7 @@ public final class LayoutCommand implements Callable<Integer> {
     }
 
     private static ListedChunk describe(Packer packer, Call call, InodeId inode, long index) {
-        var places = new ChunkPlaces(List.of(), null, List.of());
+        var places = new ChunkPlaces(List.of(), null, List.of(), Map.of());
         String sha256 = null;
         String error = null;
         try {
@@ -190,6 +199,7 @@ public final class LayoutCommand implements Callable<Integer> {
                 index * packer.chunkBytes(),
                 places.replicas(),
                 pack == null ? null : ListedPack.of(pack, sha256, places.fragmentNodes()),
+                places.classes(),
                 error);
     }
 

@@ -1,15 +1,19 @@
 package org.keelfs.cli.pack;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import java.nio.file.FileSystems;
 import java.nio.file.Path;
 import java.nio.file.PathMatcher;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.PatternSyntaxException;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.pack.PackOptions;
 import org.keelfs.model.Attributes;
+import org.keelfs.model.DiskClass;
 import org.keelfs.model.ErasureCode;
 
 /**
@@ -21,6 +25,8 @@ import org.keelfs.model.ErasureCode;
  * @param parity an {@link ErasureCode}
  * @param dedup globs that select, by name, the files whose identical chunks are stored only once
  * @param minSizeBytes a chunk with less data than this keeps its replicas
+ * @param diskClass for the fragments; null for the class of the volume, and then left out of the
+ *     JSON
  */
 public record PackRule(
         String directory,
@@ -28,9 +34,11 @@ public record PackRule(
         String parity,
         boolean lz4,
         List<String> dedup,
-        long minSizeBytes) {
+        long minSizeBytes,
+        @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable String diskClass) {
     public PackRule {
         var _ = ErasureCode.parse(parity);
+        var _ = DiskClass.parse(Objects.requireNonNullElse(diskClass, ""));
         dedup = List.copyOf(dedup);
         dedup.forEach(PackRule::matcher);
     }
@@ -46,6 +54,10 @@ public record PackRule(
             throw new FsException(
                     Errno.EINVAL, "'" + glob + "' is not a pattern: " + e.getDescription(), e);
         }
+    }
+
+    public DiskClass wantedClass() {
+        return diskClass == null ? DiskClass.NONE : DiskClass.parse(diskClass);
     }
 
     public ErasureCode code() {
@@ -68,6 +80,7 @@ public record PackRule(
                 code(),
                 lz4,
                 dedup.stream().anyMatch(glob -> matcher(glob).matches(Path.of(name))),
-                minSizeBytes);
+                minSizeBytes,
+                wantedClass());
     }
 }

@@ -2,7 +2,9 @@ package org.keelfs.cli.pack;
 
 import java.io.IOException;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
@@ -54,7 +56,7 @@ final class PackRuleCommand implements Callable<Integer> {
                     Errno.ENOTDIR,
                     rule.directory() + " is not a directory");
             try {
-                packer.requireNodes(rule.code());
+                packer.requireNodes(rule.code(), rule.wantedClass());
             } catch (FsException e) {
                 // A pending metadata restore prevents only the packing. There are enough nodes, so
                 // the rule can be stored.
@@ -63,6 +65,10 @@ final class PackRuleCommand implements Callable<Integer> {
                 }
             }
             PackRuleSet.read(session).with(rule).write(session);
+        }
+        if (rule.diskClass() != null && rule.code().parity() == 1) {
+            System.err.printf(
+                    "parity %s survives the loss of only one disk or host%n", rule.parity());
         }
         return ExitCode.OK;
     }
@@ -85,14 +91,21 @@ final class PackRuleCommand implements Callable<Integer> {
             }
             var table =
                     new Table().left("DIRECTORY", "AFTER", "PARITY", "LZ4", "MIN-SIZE", "DEDUP");
+            boolean hasClasses = rules.stream().anyMatch(rule -> rule.diskClass() != null);
+            if (hasClasses) {
+                var _ = table.left("CLASS");
+            }
             for (PackRule rule : rules) {
-                table.add(
-                        rule.directory(),
-                        Quantity.TIME.format(rule.afterMs()),
-                        rule.parity(),
-                        rule.lz4() ? "yes" : "no",
-                        Quantity.SIZE.format(rule.minSizeBytes()),
-                        rule.dedup().isEmpty() ? "-" : String.join(" ", rule.dedup()));
+                Object[] cells = {
+                    rule.directory(),
+                    Quantity.TIME.format(rule.afterMs()),
+                    rule.parity(),
+                    rule.lz4() ? "yes" : "no",
+                    Quantity.SIZE.format(rule.minSizeBytes()),
+                    rule.dedup().isEmpty() ? "-" : String.join(" ", rule.dedup()),
+                    Objects.requireNonNullElse(rule.diskClass(), "-")
+                };
+                table.add(hasClasses ? cells : Arrays.copyOf(cells, cells.length - 1));
             }
             table.print();
             return ExitCode.OK;

@@ -51,9 +51,9 @@ final class PackRun {
      */
     void pack(String path) {
         rules.rulesWithin(path).stream()
-                .map(PackRule::code)
+                .map(rule -> Map.entry(rule.code(), rule.wantedClass()))
                 .distinct()
-                .forEach(packer::requireNodes);
+                .forEach(needs -> packer.requireNodes(needs.getKey(), needs.getValue()));
         Map<String, Attributes> trees = trees(path);
         var totalBytes = new AtomicLong();
         if (new TerminalLine().isShown()) {

@@ -4,10 +4,14 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.session.UnitOptions;
+import org.keelfs.model.DiskClass;
 import org.keelfs.model.ErasureCode;
 import picocli.CommandLine.Option;
 
-/** The options that choose the erasure code and the compression of erasure-coded chunks (packs). */
+/**
+ * The options that choose the erasure code, the compression and the disk class of erasure-coded
+ * chunks (packs).
+ */
 public final class ParityOptions {
     @Option(
             names = "--parity",
@@ -20,12 +24,25 @@ public final class ParityOptions {
     @Option(names = "--lz4", description = "Compress; needs --parity.")
     boolean lz4;
 
+    @Option(
+            names = "--class",
+            paramLabel = "CLASS",
+            converter = UnitOptions.ClassConverter.class,
+            description =
+                    "Disk class for the fragments: nvme, ssd or hdd; default: that of the volume. Needs --parity.")
+    DiskClass diskClass = DiskClass.NONE;
+
     /**
      * Returns the erasure code, or null if none was given, in which case {@code --lz4} is rejected.
      */
     public @Nullable ErasureCode code() {
         refuseAlone(lz4, "--lz4");
+        refuseAlone(diskClass != DiskClass.NONE, "--class");
         return code;
+    }
+
+    public DiskClass diskClass() {
+        return diskClass;
     }
 
     public boolean lz4() {

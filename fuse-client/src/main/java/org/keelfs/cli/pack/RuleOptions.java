@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.session.UnitOptions;
+import org.keelfs.model.DiskClass;
 import org.keelfs.model.ErasureCode;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -63,6 +64,9 @@ final class RuleOptions {
                         code.toString(),
                         parity.lz4(),
                         dedup,
-                        Objects.requireNonNullElse(minSizeBytes, MIN_SIZE_BYTES));
+                        Objects.requireNonNullElse(minSizeBytes, MIN_SIZE_BYTES),
+                        parity.diskClass() == DiskClass.NONE
+                                ? null
+                                : parity.diskClass().toString());
     }
 }

@@ -48,6 +48,7 @@ import org.keelfs.wire.proto.MetadataProto.NodeStatus;
 import org.keelfs.wire.proto.MetadataProto.RemoveMemberRequest;
 import org.keelfs.wire.proto.MetadataProto.RemoveNodeRequest;
 import org.keelfs.wire.proto.MetadataProto.RevokeRequest;
+import org.keelfs.wire.proto.MetadataProto.SetNodeClassRequest;
 import org.keelfs.wire.proto.MetadataProto.SingleMetadataRequest;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 import org.keelfs.wire.proto.MetadataProto.StatusRequest;
@@ -67,6 +68,7 @@ import org.keelfs.wire.proto.SnapshotProto.SnapshotReply;
 import org.keelfs.wire.proto.SnapshotProto.SnapshotRequest;
 import org.keelfs.wire.proto.VolumesProto.VolumeChangeReply;
 import org.keelfs.wire.proto.VolumesProto.VolumeRemoveRequest;
+import org.keelfs.wire.proto.VolumesProto.VolumeSetRequest;
 
 /**
  * A connection over which commands make administrative calls to the leader of the metadata servers,
@@ -217,6 +219,20 @@ public final class AdminConnection implements AutoCloseable {
     public NodeReply changeNode(ChangeNodeRequest request) throws InterruptedException {
         var reply = call(Rpcs.CHANGE_NODE, request, COUNT_TIMEOUT_MS);
         return Rpcs.CHANGE_NODE.orThrow(reply);
+    }
+
+    /** Sets the disk class of a node. The reply's message is a warning, or empty. */
+    public NodeReply setNodeClass(SetNodeClassRequest request) throws InterruptedException {
+        return Rpcs.SET_NODE_CLASS.orThrow(call(Rpcs.SET_NODE_CLASS, request, COUNT_TIMEOUT_MS));
+    }
+
+    /** Changes a volume. A dry run can be slow, because the server searches all files. */
+    public VolumeChangeReply setVolume(VolumeSetRequest request) throws InterruptedException {
+        return Rpcs.VOLUME_SET.orThrow(
+                call(
+                        Rpcs.VOLUME_SET,
+                        request,
+                        request.getDryRun() ? COUNT_TIMEOUT_MS : CALL_TIMEOUT_MS));
     }
 
     /** Records the rack and host that a node claims. The reply's message describes the result. */

@@ -11,6 +11,7 @@ import java.time.temporal.ChronoField;
 import java.util.Locale;
 import org.keelfs.base.FsException;
 import org.keelfs.config.Quantity;
+import org.keelfs.model.DiskClass;
 import org.keelfs.model.ErasureCode;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
@@ -150,6 +151,18 @@ public final class UnitOptions {
         public ErasureCode convert(String text) {
             try {
                 return ErasureCode.parse(text);
+            } catch (FsException e) {
+                throw new TypeConversionException(e.getMessage());
+            }
+        }
+    }
+
+    /** Parses a disk class. An empty text is refused, because it may be an unset variable. */
+    public static final class ClassConverter implements ITypeConverter<DiskClass> {
+        @Override
+        public DiskClass convert(String text) {
+            try {
+                return DiskClass.parse(text.isEmpty() ? " " : text);
             } catch (FsException e) {
                 throw new TypeConversionException(e.getMessage());
             }

@@ -24,6 +24,7 @@ import org.keelfs.cli.session.UnitOptions;
 import org.keelfs.config.SecretFile;
 import org.keelfs.crypto.Keyring;
 import org.keelfs.crypto.MasterKey;
+import org.keelfs.model.DiskClass;
 import org.keelfs.schema.VolumeRow;
 import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
 import org.keelfs.wire.proto.MetadataProto.VolumeRequest;
@@ -82,6 +83,13 @@ public final class VolumeCommand {
         int chunkMib = CHUNK_MIB;
 
         @Option(
+                names = "--class",
+                paramLabel = "CLASS",
+                converter = UnitOptions.ClassConverter.class,
+                description = "Disk class for its chunks: nvme, ssd or hdd; default: all nodes.")
+        DiskClass diskClass = DiskClass.NONE;
+
+        @Option(
                 names = "--owner",
                 paramLabel = "UID:GID",
                 description = "Owner of the root directory, as numbers; default: the calling user.")
@@ -110,6 +118,11 @@ public final class VolumeCommand {
                         ExitCode.USAGE, "--replicas takes 1 to 7, and --chunk-size 1M to 64M");
             }
             if (isPrivate) {
+                if (diskClass != DiskClass.NONE) {
+                    throw new CliException(
+                            ExitCode.USAGE,
+                            "--private takes no --class: an administrator sets it with keelfs volume set");
+                }
                 if (owner != null || admin.isGiven()) {
                     throw new CliException(
                             ExitCode.USAGE,
@@ -132,7 +145,10 @@ public final class VolumeCommand {
             Path named = passwordFile == null ? PasswordFile.ofEnvironment() : passwordFile;
             byte[] given = named == null ? null : SecretFile.read(named).newPassword();
             try (var server = admin.connect()) {
-                create(server, volume(name, replicas, chunkMib, root), given);
+                create(
+                        server,
+                        volume(name, replicas, chunkMib, root).setDiskClass(diskClass.field()),
+                        given);
                 int nodes = server.status().getNodesCount();
                 if (nodes < replicas) {
                     System.err.printf(

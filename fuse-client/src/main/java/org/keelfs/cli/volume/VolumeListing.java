@@ -12,6 +12,8 @@ import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.Table;
 import org.keelfs.cli.session.AdminConnection;
 import org.keelfs.cli.session.AdminOptions;
+import org.keelfs.model.DiskClass;
+import org.keelfs.report.ClassReport;
 import org.keelfs.report.Units;
 import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
 import org.keelfs.wire.proto.MetadataProto.VolumeRemoval;
@@ -39,6 +41,9 @@ public final class VolumeListing {
             String name,
             int id,
             int replicas,
+            String diskClass,
+            String overflowClass,
+            String snapshotClass,
             int chunkBytes,
             long root,
             boolean isPrivate,
@@ -52,6 +57,9 @@ public final class VolumeListing {
                     volume.getName(),
                     volume.getId(),
                     volume.getReplicas(),
+                    ClassReport.name(volume.getDiskClass()),
+                    ClassReport.name(volume.getOverflowClass()),
+                    ClassReport.name(volume.getSnapshotClass()),
                     volume.getChunkBytes(),
                     volume.getRoot(),
                     isPrivate,
@@ -152,10 +160,19 @@ public final class VolumeListing {
                     volume.root(),
                     volume.isPrivate() ? "yes" : "no");
             System.out.println("used: " + Objects.requireNonNullElse(volume.used(), "-"));
+            printClass("class", volume.diskClass());
+            printClass("overflow", volume.overflowClass());
+            printClass("snapshot-class", volume.snapshotClass());
             if (volume.owner() != null) {
                 System.out.println("owner: " + Printable.of(volume.owner()));
             }
             return ExitCode.OK;
+        }
+
+        private static void printClass(String label, String name) {
+            if (!name.equals(DiskClass.NONE.toString())) {
+                System.out.println(label + ": " + name);
+            }
         }
     }
 }

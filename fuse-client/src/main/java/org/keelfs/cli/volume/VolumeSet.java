@@ -2,7 +2,9 @@ package org.keelfs.cli.volume;
 
 import java.io.IOException;
 import java.time.Duration;
+import java.util.Objects;
 import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Plural;
 import org.keelfs.base.Poll;
 import org.keelfs.cli.output.CliException;
@@ -11,7 +13,6 @@ import org.keelfs.cli.output.TerminalLine;
 import org.keelfs.cli.session.AdminConnection;
 import org.keelfs.cli.session.AdminOptions;
 import org.keelfs.report.ReplicationReport;
-import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
@@ -27,7 +28,7 @@ import picocli.CommandLine.Parameters;
         name = "set",
         footer = "%nExample: keelfs volume set main --replicas 3",
         description = {
-            "Changes the number of replicas of a volume and its snapshots, online."
+            "Changes the number of replicas or the disk class of a volume and its snapshots, online."
                     + " Erasure-coded chunks (packs) are unchanged.",
             "The server continues after Ctrl-C, and `keelfs status` shows the progress."
         })
@@ -42,16 +43,17 @@ final class VolumeSet implements Callable<Integer> {
     @Option(
             names = "--replicas",
             paramLabel = "R",
-            required = true,
             description =
                     "Replicas of each chunk, from 1 to 7. Three replicas survive the loss"
                             + " of one node, and five the loss of two.")
-    int replicas;
+    @Nullable Integer replicas;
+
+    @Mixin ClassChange classes = new ClassChange();
 
     @Option(names = "--yes", description = "Do not ask before replicas are deleted.")
     boolean yes;
 
-    @Option(names = "--force", description = "Add replicas even if free space seems insufficient.")
+    @Option(names = "--force", description = "Proceed even if free space seems insufficient.")
     boolean force;
 
     @Option(names = "--no-wait", description = "Do not wait for completion.")
@@ -59,44 +61,68 @@ final class VolumeSet implements Callable<Integer> {
 
     @Override
     public Integer call() throws Exception {
-        if (replicas < 1 || replicas > MessageLimits.REPLICAS_MAX) {
+        if (!classes.isGiven() && (replicas == null || classes.dryRun)) {
+            throw new CliException(
+                    ExitCode.USAGE,
+                    (classes.dryRun ? "--dry-run needs " : "give --replicas, ")
+                            + "--class, --overflow or --snapshot-class");
+        }
+        if (replicas != null && (replicas < 1 || replicas > MessageLimits.REPLICAS_MAX)) {
             throw new CliException(
                     ExitCode.USAGE, "--replicas takes 1 to " + MessageLimits.REPLICAS_MAX);
         }
         try (var server = admin.connect()) {
             VolumeInfo volume = VolumeCommand.find(server, name);
-            if (replicas < volume.getReplicas() && !yes) {
-                confirm(volume);
+            int count = Objects.requireNonNullElse(replicas, volume.getReplicas());
+            var request =
+                    VolumeSetRequest.newBuilder()
+                            .setName(name)
+                            .setId(volume.getId())
+                            .setReplicas(replicas == null ? 0 : count)
+                            .setOldReplicas(volume.getReplicas())
+                            .setForce(force);
+            classes.addTo(request);
+            if (classes.dryRun || (classes.isGiven() && !force)) {
+                ClassChange.preview(server, request.build());
             }
-            var _ =
-                    server.callOrThrow(
-                            Rpcs.VOLUME_SET,
-                            VolumeSetRequest.newBuilder()
-                                    .setName(name)
-                                    .setId(volume.getId())
-                                    .setReplicas(replicas)
-                                    .setOldReplicas(volume.getReplicas())
-                                    .setForce(force)
-                                    .build());
-            if (replicas != volume.getReplicas()) {
-                System.err.printf(
-                        "the volume %s changes to %s; this goes on without this command%n",
-                        name, Plural.of(replicas, "replica"));
+            if (classes.dryRun) {
+                return ExitCode.OK;
             }
-            if (!noWait) {
-                follow(server);
-                int now = VolumeCommand.find(server, name).getReplicas();
-                if (now != replicas) {
-                    throw new CliException(
-                            ExitCode.FAILURE,
-                            "another command has set " + Plural.of(now, "replica"));
-                }
-                System.err.printf(
-                        "the volume %s has %s, and survives %s%n",
-                        name, Plural.of(replicas, "replica"), losses(replicas));
+            if (count < volume.getReplicas() && !yes) {
+                confirm(volume, count);
+            }
+            var _ = server.setVolume(request.build());
+            if (count != volume.getReplicas()) {
+                announce(Plural.of(count, "replica"));
+            }
+            if (classes.isGiven()) {
+                announce(ClassChange.describe(VolumeCommand.find(server, name)));
+            }
+            if (!noWait && replicas != null) {
+                awaitReplicas(server, count);
+            }
+            if (!noWait && classes.isGiven()) {
+                ClassChange.follow(server, name);
             }
         }
         return ExitCode.OK;
+    }
+
+    private void announce(String target) {
+        System.err.printf(
+                "the volume %s changes to %s; this goes on without this command%n", name, target);
+    }
+
+    private void awaitReplicas(AdminConnection server, int count) throws InterruptedException {
+        follow(server);
+        int now = VolumeCommand.find(server, name).getReplicas();
+        if (now != count) {
+            throw new CliException(
+                    ExitCode.FAILURE, "another command has set " + Plural.of(now, "replica"));
+        }
+        System.err.printf(
+                "the volume %s has %s, and survives %s%n",
+                name, Plural.of(count, "replica"), losses(count));
     }
 
     private static String losses(int replicas) {
@@ -104,10 +130,10 @@ final class VolumeSet implements Callable<Integer> {
         return nodes == 0 ? "no lost node" : Plural.of(nodes, "lost node");
     }
 
-    private void confirm(VolumeInfo volume) throws IOException {
+    private void confirm(VolumeInfo volume, int count) throws IOException {
         System.err.printf(
                 "the volume %s has %d replicas; with %d it survives %s. Type its name to delete replicas:%n",
-                name, volume.getReplicas(), replicas, losses(replicas));
+                name, volume.getReplicas(), count, losses(count));
         VolumeRemove.requireTyped(name, "nothing is changed");
     }
 

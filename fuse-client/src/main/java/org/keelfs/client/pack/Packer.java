@@ -25,6 +25,7 @@ import org.keelfs.crypto.MasterKey;
 import org.keelfs.crypto.Sha256;
 import org.keelfs.crypto.VolumeKeys;
 import org.keelfs.model.ChunkPosition;
+import org.keelfs.model.DiskClass;
 import org.keelfs.model.ErasureCode;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SectorRun;
@@ -106,7 +107,7 @@ public final class Packer implements AutoCloseable {
     }
 
     /** Throws unless this host has ISA-L, and the cluster has the nodes for this code now. */
-    public void requireNodes(ErasureCode code) {
+    public void requireNodes(ErasureCode code, DiskClass diskClass) {
         Parity.requireLibrary();
         var form = PackFormValue.newBuilder().setData(code.data()).setParity(code.parity());
         var _ =
@@ -114,6 +115,7 @@ public final class Packer implements AutoCloseable {
                         calls.begin(
                                 BeginPackRequest.newBuilder()
                                         .setOnlyCheck(true)
+                                        .setDiskClass(diskClass.field())
                                         .setForm(form)
                                         .build()));
     }
@@ -153,18 +155,15 @@ public final class Packer implements AutoCloseable {
         return RepackedException.retrying(
                 () -> {
                     Found found = find(call, inode, index, ChunkIo.Use.READ);
-                    List<String> replicas =
+                    List<Replica> replicas =
                             found.answer.chunk() instanceof OpenChunk chunk
-                                    ? chunk.nodeNames()
+                                    ? chunk.holders()
                                     : List.of();
                     if (found.answer.pack() == 0) {
-                        return new ChunkPlaces(replicas, null, List.of());
+                        return ChunkPlaces.of(replicas, null, List.of());
                     }
                     OpenPack.Places places = packs.open(found.at, found.answer.pack()).places();
-                    return new ChunkPlaces(
-                            replicas,
-                            places.row(),
-                            places.holders().stream().map(Replica::getName).toList());
+                    return ChunkPlaces.of(replicas, places.row(), places.holders());
                 });
     }
 
@@ -215,6 +214,9 @@ public final class Packer implements AutoCloseable {
                 () -> {
                     Found found = find(call, inode, index, ChunkIo.Use.FREEZE);
                     try {
+                        if (found.answer.chunk() == null && found.answer.pack() != 0) {
+                            reclassify(found, options.diskClass());
+                        }
                         return found.answer.chunk() instanceof OpenChunk chunk
                                 ? pack(chunk, options, image)
                                 : PackResult.unchanged(
@@ -229,6 +231,20 @@ public final class Packer implements AutoCloseable {
                         io.forgetChunks(found.at.inode(), index, index + 1);
                     }
                 });
+    }
+
+    /** Gives an existing pack the class of its rule. The servers then move its fragments. */
+    private void reclassify(Found found, DiskClass wanted) {
+        long pack = found.answer.pack();
+        if (wanted != DiskClass.NONE) {
+            var _ =
+                    PackReader.granted(
+                            calls.begin(
+                                    request(found.at)
+                                            .setReclassify(pack)
+                                            .setDiskClass(wanted.field())
+                                            .build()));
+        }
     }
 
     /**
@@ -315,14 +331,15 @@ public final class Packer implements AutoCloseable {
         MasterKey master = parts.keys().masterForWrites();
         byte[] fingerprint =
                 options.dedup() ? master.fingerprint(identity(options.code(), index)) : new byte[0];
-        request.setForm(
-                PackCodec.encode(
-                        new PackForm(
-                                options.code(),
-                                index.streamSectors(),
-                                image.data().cardinality(),
-                                master.wrap(master.newChunkKey()),
-                                fingerprint)));
+        request.setDiskClass(options.diskClass().field())
+                .setForm(
+                        PackCodec.encode(
+                                new PackForm(
+                                        options.code(),
+                                        index.streamSectors(),
+                                        image.data().cardinality(),
+                                        master.wrap(master.newChunkKey()),
+                                        fingerprint)));
         ReentrantLock turn =
                 options.dedup()
                         ? turns.get(Byte.toUnsignedInt(fingerprint[0]))

@@ -41,7 +41,7 @@ public final class Repacker implements TruncatedChunks {
                 flush.run();
                 turn.lock();
                 try (PackImage image = packer.newImage()) {
-                    var _ = packer.pack(call, inode, index, optionsOf(old.form()), image);
+                    var _ = packer.pack(call, inode, index, optionsOf(old), image);
                 } finally {
                     turn.unlock();
                 }
@@ -49,9 +49,10 @@ public final class Repacker implements TruncatedChunks {
         }
     }
 
-    private static PackOptions optionsOf(PackForm form) {
+    private static PackOptions optionsOf(PackRow old) {
+        PackForm form = old.form();
         boolean lz4 = form.streamSectors() < form.dataSectors() + PackForm.INDEX_SECTORS;
-        return new PackOptions(form.code(), lz4, form.fingerprint().length > 0, 0);
+        return new PackOptions(form.code(), lz4, form.fingerprint().length > 0, 0, old.diskClass());
     }
 
     private record UnderHeldLease() implements PackedFiles {

@@ -57,7 +57,7 @@ public final class NodeConnections implements AutoCloseable {
 
     public NodeConnections(NodeDialer dialer, QuorumConfig config, ClientLocation location) {
         this.distances = new NodeDistances(location);
-        this.sources = new ReadSources(distances::of, config);
+        this.sources = new ReadSources(distances::of, distances::isHdd, config);
         this.dialer = dialer;
         this.config = config;
         this.relay = new WriteRelay(this, config);

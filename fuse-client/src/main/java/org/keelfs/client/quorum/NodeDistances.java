@@ -3,6 +3,7 @@ package org.keelfs.client.quorum;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
+import org.keelfs.model.DiskClass;
 import org.keelfs.model.NodeId;
 import org.keelfs.wire.NameHash;
 import org.keelfs.wire.proto.MetadataProto.Replica;
@@ -22,11 +23,17 @@ final class NodeDistances {
     private volatile Set<Integer> ownRacks;
 
     private record Located(
-            String address, int hostname, int rack, boolean onThisHost, boolean loopback) {
+            String address,
+            int hostname,
+            int rack,
+            boolean onThisHost,
+            boolean loopback,
+            int diskClass) {
         boolean matches(Replica replica) {
             return address.equals(replica.getHost())
                     && hostname == replica.getHostnameHash()
-                    && rack == replica.getRackHash();
+                    && rack == replica.getRackHash()
+                    && diskClass == replica.getDiskClass();
         }
     }
 
@@ -47,7 +54,8 @@ final class NodeDistances {
                             replica.getHostnameHash(),
                             replica.getRackHash(),
                             client.hosts(replica),
-                            ClientLocation.isLoopback(address)));
+                            ClientLocation.isLoopback(address),
+                            replica.getDiskClass()));
             if (client.rack().isEmpty()) {
                 findOwnRacks(replica.getName());
             }
@@ -64,6 +72,11 @@ final class NodeDistances {
             LOG.info("Reads prefer the nodes of this host, such as {}, then their rack", learned);
         }
         ownRacks = racks;
+    }
+
+    boolean isHdd(NodeId node) {
+        return nodes.get(node) instanceof Located located
+                && located.diskClass == DiskClass.HDD.ordinal();
     }
 
     boolean isOnThisHost(NodeId node) {

@@ -396,8 +396,8 @@ public class OpenChunk {
     }
 
     /** The names of the replicas' nodes. */
-    public final List<String> nodeNames() {
-        return layout.getReplicasList().stream().map(Replica::getName).toList();
+    public final List<Replica> holders() {
+        return layout.getReplicasList();
     }
 
     /** The place in the file for which it was opened. */

@@ -24,6 +24,7 @@ import org.keelfs.wire.SectorOutcome;
  *
  * <p>The nearest node is first, unless it is busy: slow, and much slower than farther nodes. The
  * comparison tells a busy node from a slow link of this client, which delays all nodes alike.
+ * Within the rack, and among the other racks, HDDs come last.
  */
 final class ReadSources {
     /**
@@ -41,11 +42,14 @@ final class ReadSources {
     private static final Comparator<RankedSource> BEST_FIRST =
             Comparator.comparing(RankedSource::failing)
                     .thenComparing(RankedSource::busy)
+                    .thenComparing(source -> source.distance == Distance.OTHER)
+                    .thenComparing(RankedSource::isHdd)
                     .thenComparing(RankedSource::distance)
                     .thenComparing(RankedSource::suspect)
                     .thenComparingInt(RankedSource::unansweredMib);
 
     private final Function<NodeId, Distance> distances;
+    private final Predicate<NodeId> isHdd;
 
     /**
      * A node whose pace (see {@link ReadTimer}) is better than this is never compared. The default
@@ -84,10 +88,13 @@ final class ReadSources {
             boolean failing,
             boolean busy,
             Distance distance,
+            boolean isHdd,
             boolean suspect,
             int unansweredMib) {}
 
-    ReadSources(Function<NodeId, Distance> distances, QuorumConfig config) {
+    ReadSources(
+            Function<NodeId, Distance> distances, Predicate<NodeId> isHdd, QuorumConfig config) {
+        this.isHdd = isHdd;
         this.distances = distances;
         this.slowNs = config.lateMs() * 1_000_000 / 4 / ReadTimer.MIB_LOAD;
     }
@@ -106,6 +113,7 @@ final class ReadSources {
                                 suspect,
                                 false,
                                 distances.apply(node),
+                                isHdd.test(node),
                                 suspect,
                                 reads(node).unansweredSectors / MIB_SECTORS));
             }
@@ -142,6 +150,7 @@ final class ReadSources {
                 source.suspect && busy,
                 busy,
                 source.distance,
+                source.isHdd,
                 source.suspect,
                 source.unansweredMib);
     }

@@ -12,7 +12,8 @@ import org.keelfs.base.FsException;
 
 final class PackRuleSetTest {
     private static PackRule rule(String directory, String... dedup) {
-        return new PackRule(PackRuleSet.normalize(directory), 0, "xor", false, List.of(dedup), 0);
+        return new PackRule(
+                PackRuleSet.normalize(directory), 0, "xor", false, List.of(dedup), 0, null);
     }
 
     @Test

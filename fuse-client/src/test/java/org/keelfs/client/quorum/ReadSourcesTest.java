@@ -30,7 +30,8 @@ class ReadSourcesTest {
             new SectorOutcome.Replied(new RegisterReply.Values(List.of()));
 
     private final ReadSources sources =
-            new ReadSources(node -> node.equals(NEAR) ? Distance.RACK : Distance.OTHER, CONFIG);
+            new ReadSources(
+                    node -> node.equals(NEAR) ? Distance.RACK : Distance.OTHER, _ -> false, CONFIG);
     private final Map<NodeId, Long> nodeFreeNs = new HashMap<>();
     private final Map<NodeId, Long> suspectUntilNs = new HashMap<>();
     private long lineFreeNs;

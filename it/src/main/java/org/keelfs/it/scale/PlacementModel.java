@@ -19,12 +19,14 @@ import org.keelfs.metadata.placement.Candidate;
 import org.keelfs.metadata.placement.Copysets;
 import org.keelfs.metadata.placement.MoveChooser;
 import org.keelfs.metadata.placement.Placement;
+import org.keelfs.model.DiskClass;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.register.NonVoting;
 import org.keelfs.schema.NodeRow;
 import org.keelfs.schema.NodeSet;
 import org.keelfs.schema.NodeSetCount;
+import org.keelfs.schema.VolumeClasses;
 
 /**
  * Places, heals and rebalances chunks with the classes of the metadata server, without a cluster.
@@ -40,6 +42,7 @@ final class PlacementModel {
     private static final long UNIT_BYTES = DISK_BYTES / UNITS_PER_DISK;
 
     private final int racks;
+    private final VolumeClasses classes;
     private final NodeTable table = new NodeTable(List.of(), 1, 0);
     private final Map<NodeId, Integer> used = new HashMap<>();
     private final Map<ReplicaSet, Long> sets = new LinkedHashMap<>();
@@ -50,6 +53,13 @@ final class PlacementModel {
 
     /** Empty nodes with the numbers from 1 on. */
     PlacementModel(int nodes, int racks) {
+        this(nodes, racks, VolumeClasses.NONE);
+    }
+
+    /** With a main class, the first disk of each host has it, and the others are HDDs. */
+    PlacementModel(int nodes, int racks, VolumeClasses classes) {
+        this.classes = classes;
+        table.placement().useClasses(classes.main() != DiskClass.NONE);
         this.racks = racks;
         IntStream.range(0, nodes).forEach(_ -> register());
     }
@@ -75,7 +85,8 @@ final class PlacementModel {
                         "host" + host,
                         0,
                         0,
-                        NodeRow.Comparison.NONE);
+                        NodeRow.Comparison.NONE,
+                        index % NODES_PER_HOST == 0 ? classes.main() : DiskClass.HDD);
         table.onRegistered(row, DISK_BYTES, DISK_BYTES, 0);
         used.put(row.id(), 0);
     }
@@ -112,7 +123,7 @@ final class PlacementModel {
         List<ReplicaSet> placed = new ArrayList<>();
         int nodes = table.living(0).size();
         while (3 * placed.size() < share * UNITS_PER_DISK * nodes) {
-            ReplicaSet set = table.placement().choose(3, Set.of(), ++seed, 0);
+            ReplicaSet set = table.placement().choose(3, classes, Set.of(), ++seed, 0);
             table.placement().notePlaced(set.nodes(), List.of());
             add(set, 1);
             placed.add(set);
@@ -216,6 +227,20 @@ final class PlacementModel {
         add(set, -1);
         add(to, 1);
         return true;
+    }
+
+    /** The placements with a replica on another class than the main one. */
+    long misplaced() {
+        MoveChooser chooser = chooser(Set.of());
+        return sets.entrySet().stream()
+                .filter(each -> chooser.misplaced(each.getKey(), classes.main()) > 0)
+                .mapToLong(Map.Entry::getValue)
+                .sum();
+    }
+
+    /** The placements on one node. */
+    int usedOn(int node) {
+        return used.getOrDefault(new NodeId(node), 0);
     }
 
     int setCount() {

@@ -41,6 +41,7 @@ import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.StoreDamage;
 import org.keelfs.it.cluster.Tags;
+import org.keelfs.model.DiskClass;
 import org.keelfs.model.SectorRun;
 
 /**
@@ -92,7 +93,7 @@ final class PackFaultsTest {
                 "six nodes",
                 () -> {
                     try {
-                        host.packer().requireNodes(OPTIONS.code());
+                        host.packer().requireNodes(OPTIONS.code(), DiskClass.NONE);
                         return true;
                     } catch (FsException _) {
                         return false;

@@ -18,6 +18,7 @@ import org.keelfs.client.pack.Packer;
 import org.keelfs.config.ConfigFile;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.model.Caller;
+import org.keelfs.model.DiskClass;
 import org.keelfs.model.ErasureCode;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
@@ -44,7 +45,7 @@ final class PackHost implements AutoCloseable {
     }
 
     static PackOptions options(String code, boolean lz4, boolean dedup) {
-        return new PackOptions(ErasureCode.parse(code), lz4, dedup, 0);
+        return new PackOptions(ErasureCode.parse(code), lz4, dedup, 0, DiskClass.NONE);
     }
 
     Packer packer() {

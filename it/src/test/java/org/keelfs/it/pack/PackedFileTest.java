@@ -24,6 +24,7 @@ import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.StoreDamage;
 import org.keelfs.it.cluster.Tags;
+import org.keelfs.model.DiskClass;
 import org.keelfs.wire.proto.SnapshotProto.SnapshotValue;
 
 /** Programs on a mount use packed files, and compare them with twins on the local disk. */
@@ -169,7 +170,9 @@ final class PackedFileTest {
             assertSame("degraded");
             assertTrue(cluster.log("mount1").contains("rebuilt from parity"));
             FsException refused =
-                    assertThrows(FsException.class, () -> host.packer().requireNodes(LZ4.code()));
+                    assertThrows(
+                            FsException.class,
+                            () -> host.packer().requireNodes(LZ4.code(), DiskClass.NONE));
             assertEquals(
                     "parity 4+2 needs 6 storage nodes on 3 hosts, at most 2 on each host; alive: 4 nodes on 4 hosts",
                     refused.getMessage());

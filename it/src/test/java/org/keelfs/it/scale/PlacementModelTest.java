@@ -1,10 +1,13 @@
 package org.keelfs.it.scale;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.keelfs.it.cluster.Tags;
+import org.keelfs.model.DiskClass;
+import org.keelfs.schema.VolumeClasses;
 
 /** The number of replica sets, by the placement classes of the server. */
 @Tag(Tags.WORKLOADS)
@@ -36,5 +39,16 @@ final class PlacementModelTest {
         model.grow(0);
 
         assertTrue(model.setCount() <= 8_000 && model.fillDifference() <= 0.05, model::toString);
+    }
+
+    @Test
+    void noChunkLeavesItsClassWhileNodesAreAddedAndLost() {
+        var model = new PlacementModel(96, 3, VolumeClasses.of(DiskClass.SSD));
+        assertTrue(model.write(0.16).size() >= 10_000);
+        model.grow(24);
+        assertTrue(model.usedOn(97) > 900, "a new SSD gets its share");
+        model.replace(8);
+        assertEquals(0, model.misplaced());
+        assertTrue(model.setCount() <= 1_500, model::toString);
     }
 }

@@ -8,12 +8,14 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.SplittableRandom;
+import org.keelfs.client.api.FileSystemStatistics;
 import org.keelfs.client.api.OpenFlags;
 import org.keelfs.it.system.Simulation;
 import org.keelfs.it.system.kernel.Descriptor;
 import org.keelfs.it.system.kernel.UserProcess;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
+import org.keelfs.model.SectorRun;
 
 /** A process that works on whole files, given by their paths in the volume, as a shell would. */
 record MountShell(UserProcess process) {
@@ -114,6 +116,12 @@ record MountShell(UserProcess process) {
 
     String text(String path) {
         return new String(read(path), UTF_8);
+    }
+
+    /** What df(1) shows. */
+    long freeBytes() {
+        FileSystemStatistics space = process.statfs(InodeId.ROOT);
+        return space.blocksFree() * SectorRun.SECTOR_BYTES;
     }
 
     /** The sorted names in a directory. */

@@ -50,6 +50,7 @@ import org.keelfs.config.ConfigFile;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.Caller;
+import org.keelfs.model.DiskClass;
 import org.keelfs.model.ErasureCode;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
@@ -194,7 +195,7 @@ final class TransferHost implements AutoCloseable {
         assertEquals(List.of(), stack.flush());
         try (Packer packer = stack.packer();
                 PackImage image = packer.newImage()) {
-            var options = new PackOptions(ErasureCode.XOR, false, false, 0);
+            var options = new PackOptions(ErasureCode.XOR, false, false, 0, DiskClass.NONE);
             var _ = packer.pack(ROOT, inode, index, options, image);
         }
     }

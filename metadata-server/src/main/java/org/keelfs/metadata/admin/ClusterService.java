@@ -1,6 +1,8 @@
 package org.keelfs.metadata.admin;
 
+import java.util.EnumSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.stream.Stream;
 import org.keelfs.base.Clock;
@@ -16,12 +18,14 @@ import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.namespace.VolumeRemovals;
 import org.keelfs.metadata.nodes.NodeReport;
 import org.keelfs.metadata.nodes.NodeTable;
+import org.keelfs.metadata.placement.Candidate;
 import org.keelfs.metadata.service.Wire;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.metadata.transaction.CreateVolumeTransaction;
 import org.keelfs.metadata.users.Accounts;
 import org.keelfs.metadata.users.UserLists;
+import org.keelfs.model.DiskClass;
 import org.keelfs.model.SessionId;
 import org.keelfs.report.Units;
 import org.keelfs.rpc.RpcException;
@@ -31,8 +35,11 @@ import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.Counter;
+import org.keelfs.schema.MetadataFormat;
 import org.keelfs.schema.QuotaAccount;
+import org.keelfs.schema.Tables;
 import org.keelfs.schema.Usage;
+import org.keelfs.schema.VolumeClasses;
 import org.keelfs.schema.VolumeRow;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
@@ -220,7 +227,9 @@ public final class ClusterService {
         VolumeDetails.Builder details =
                 log.read(tables -> DeviceLists.of(tables, row, blockers::lockHolders));
         return VolumeReply.newBuilder()
-                .setDetails(details.addAllPackRuns(sessions.packRuns().in(volume)))
+                .setDetails(
+                        details.addAllPackRuns(sessions.packRuns().in(volume))
+                                .setMisplaced(healer.classMoves().ofVolume(volume)))
                 .build();
     }
 
@@ -246,8 +255,16 @@ public final class ClusterService {
                         volume.getRootUid(),
                         volume.getRootGid(),
                         clock.wallNs());
+        VolumeClasses classes;
+        try {
+            classes = VolumeClasses.of(DiskClass.parse(volume.getDiskClass()));
+            nodes.placement().requireClasses(classes, volume.getReplicas(), clock.nanoTime());
+        } catch (FsException e) {
+            rpc.reply(Rpcs.VOLUME.refusal(e));
+            return;
+        }
         var _ =
-                log.submitSynced(command)
+                log.submitSynced(tables -> create(tables, command, classes))
                         .whenCompleteAsync(
                                 (row, failure) -> {
                                     if (failure == null) {
@@ -263,6 +280,18 @@ public final class ClusterService {
                                     }
                                 },
                                 executor);
+    }
+
+    private static VolumeRow create(
+            Tables tables, CreateVolumeTransaction command, VolumeClasses classes) {
+        if (classes.equals(VolumeClasses.NONE)) {
+            return command.apply(tables);
+        }
+        MetadataFormat.requireDiskClasses(tables);
+        VolumeRow row = command.apply(tables).withClasses(classes);
+        tables.putVolume(row);
+        tables.putCounter(Counter.DISK_CLASSES, 1);
+        return row;
     }
 
     /** Pauses healing or changes its rate. The setting survives a restart of the server. */
@@ -293,23 +322,35 @@ public final class ClusterService {
         }
         VolumeRow row = log.read(tables -> tables.volume(volume));
         int replicas = row == null ? 1 : row.replicas();
+        VolumeClasses classes = row == null ? VolumeClasses.NONE : row.classes();
+        List<Candidate> pool = nodes.placement().pool(replicas, classes, clock.nanoTime());
+        Set<DiskClass> counted = EnumSet.noneOf(DiskClass.class);
+        pool.forEach(node -> counted.add(node.diskClass()));
+        // Other classes take the replicas for which a small class has no node.
+        int copies =
+                classes.main() == DiskClass.NONE ? replicas : Math.clamp(pool.size(), 1, replicas);
         long used = 0;
         long unused = 0;
-        for (NodeReport disk : nodes.reportsByFileSystem()) {
+        for (NodeReport disk :
+                nodes.reportsByFileSystem(
+                        each -> classes.includes(each) || counted.contains(each))) {
             used += Math.max(0, disk.totalBytes() - disk.freeBytes());
             unused += disk.freeBytes();
         }
         // Placement assumes that each node has a disk of its own.
-        long placeable = nodes.placement().placeableBytes(replicas, clock.nanoTime());
-        long free = Math.min(placeable, unused / replicas);
+        long placeable = nodes.placement().placeableBytes(replicas, classes, clock.nanoTime());
+        long free = Math.min(placeable, unused / copies);
         long inodes = log.read(tables -> tables.counter(Counter.LIVE_INODES));
         rpc.reply(
                 StatfsReply.newBuilder()
-                        .setTotalBytes(used / replicas + free)
+                        .setTotalBytes(used / copies + free)
                         .setFreeBytes(free)
                         .setInodes(inodes + INODES_FREE)
                         .setInodesFree(INODES_FREE)
-                        .setIncomplete(!nodes.haveReported(replicas))
+                        .setIncomplete(
+                                !nodes.haveReported(replicas)
+                                        || (classes.main() != DiskClass.NONE
+                                                && nodes.awaitsRegistrations(clock.nanoTime())))
                         .build());
     }
 }

@@ -2,9 +2,10 @@ package org.keelfs.metadata.admin;
 
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.keelfs.base.Clock;
@@ -19,6 +20,9 @@ import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.nodes.NodeReport;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.metadata.nodes.ReplicaCensus;
+import org.keelfs.metadata.placement.Candidate;
+import org.keelfs.metadata.placement.ClassPlacement;
+import org.keelfs.metadata.placement.PlaceableSpace;
 import org.keelfs.metadata.quota.QuotaLists;
 import org.keelfs.metadata.restore.BackupHolds;
 import org.keelfs.metadata.service.ServerDisk;
@@ -27,6 +31,7 @@ import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.metadata.snapshot.SnapshotSummaries;
 import org.keelfs.metadata.users.MirrorRows;
+import org.keelfs.model.DiskClass;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.SectorRun;
 import org.keelfs.namespace.Restores;
@@ -36,6 +41,7 @@ import org.keelfs.rpc.RpcPeer;
 import org.keelfs.schema.Counter;
 import org.keelfs.schema.NodeRow;
 import org.keelfs.schema.PackTotals;
+import org.keelfs.schema.VolumeClasses;
 import org.keelfs.schema.VolumeRow;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.MountStatus;
@@ -45,6 +51,8 @@ import org.keelfs.wire.proto.MetadataProto.PackCounts;
 import org.keelfs.wire.proto.MetadataProto.ShortChunks;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 import org.keelfs.wire.proto.SnapshotProto.SnapshotCounts;
+import org.keelfs.wire.proto.VolumesProto.ClassProgress;
+import org.keelfs.wire.proto.VolumesProto.ClassStatus;
 
 /**
  * Collects the state of the cluster into one message, for administrators, the dashboard and the
@@ -230,23 +238,74 @@ public final class ClusterStatus {
      * ignored here, because that is a different problem from a full disk.
      */
     private void addSpace(StatusReply.Builder reply, boolean withNames, long nowNs) {
-        var volumes = new TreeMap<Integer, String>();
-        log.read(tables -> tables.volumes())
-                .forEach(row -> volumes.putIfAbsent(row.replicas(), row.name()));
+        record Kind(int replicas, VolumeClasses classes) {}
+        var volumes = new LinkedHashMap<Kind, String>();
+        List<VolumeRow> rows = log.read(tables -> tables.volumes());
+        rows.stream()
+                .sorted(Comparator.comparingInt(VolumeRow::replicas))
+                .forEach(
+                        row ->
+                                volumes.putIfAbsent(
+                                        new Kind(row.replicas(), row.classes()), row.name()));
         long free = reply.getNodesList().stream().mapToLong(NodeStatus::getFreeBytes).sum();
         for (var volume : volumes.entrySet()) {
-            int replicas = volume.getKey();
+            int replicas = volume.getKey().replicas();
+            VolumeClasses classes = volume.getKey().classes();
             try {
-                var _ = nodes.placement().choose(replicas, Set.of(), 0, nowNs);
-                free = replicas * nodes.placement().placeableBytes(replicas, nowNs);
+                var _ = nodes.placement().choose(replicas, classes, Set.of(), 0, nowNs);
+                free =
+                        replicas
+                                * nodes.placement()
+                                        .placeableBytes(replicas, VolumeClasses.NONE, nowNs);
             } catch (FsException e) {
-                free = e.errno() == Errno.ENOSPC ? 0 : free;
+                if (e.errno() == Errno.ENOSPC) {
+                    // The other classes may still have space.
+                    free =
+                            classes.main() == DiskClass.NONE
+                                    ? 0
+                                    : replicas
+                                            * nodes.placement()
+                                                    .placeableBytes(
+                                                            replicas, VolumeClasses.NONE, nowNs);
+                }
                 String name = withNames ? "volume " + volume.getValue() : "a volume";
                 reply.setUnwritable(
                         "no new file can be written in %s: %s".formatted(name, e.getMessage()));
             }
         }
         reply.setUsedBytes(nodes.usedBytes()).setFreeBytes(free);
+        if (healer.classMoves().areUsed()) {
+            for (DiskClass each : DiskClass.values()) {
+                addClass(reply, each, rows, nowNs);
+            }
+        }
+    }
+
+    /**
+     * Adds a class that has nodes, or should have. Its free space is that of its volume with the
+     * most replicas.
+     */
+    private void addClass(
+            StatusReply.Builder reply, DiskClass diskClass, List<VolumeRow> volumes, long nowNs) {
+        ClassProgress misplaced = healer.classMoves().ofClass(diskClass);
+        boolean hasNodes =
+                reply.getNodesList().stream()
+                        .anyMatch(node -> node.getDiskClass().equals(diskClass.field()));
+        if (hasNodes || misplaced.getChunks() > 0) {
+            List<Candidate> own = ClassPlacement.of(diskClass, nodes.placement().classified(nowNs));
+            int most =
+                    volumes.stream()
+                            .filter(volume -> volume.classes().includes(diskClass))
+                            .mapToInt(VolumeRow::replicas)
+                            .max()
+                            .orElse(1);
+            int replicas = Math.clamp(own.size(), 1, most);
+            reply.addClasses(
+                    ClassStatus.newBuilder()
+                            .setName(diskClass.field())
+                            .setFreeBytes(replicas * PlaceableSpace.bytes(own, Set.of(), replicas))
+                            .setMisplaced(misplaced));
+        }
     }
 
     private NodeState state(NodeRow row, long nowNs, Set<NodeId> leaving) {
@@ -306,6 +365,7 @@ public final class ClusterStatus {
                 .setHost(row.host())
                 .setPort(row.port())
                 .setRack(row.rack())
+                .setDiskClass(row.diskClass().field())
                 .setHostname(row.hostname())
                 .setAlive(alive)
                 .setRevoked(nodes.isRevoked(node))

@@ -28,6 +28,7 @@ import org.keelfs.metadata.nodes.ReplicaCensus;
 import org.keelfs.metadata.placement.Candidate;
 import org.keelfs.metadata.transaction.PutNodeTransaction;
 import org.keelfs.model.ChunkId;
+import org.keelfs.model.DiskClass;
 import org.keelfs.model.NodeId;
 import org.keelfs.namespace.Restores;
 import org.keelfs.rpc.Rpc;
@@ -35,6 +36,7 @@ import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.MetadataFormat;
 import org.keelfs.schema.NodeRow;
 import org.keelfs.schema.VolumeRow;
 import org.keelfs.wire.proto.MetadataProto.AcceptNodeRequest;
@@ -42,15 +44,16 @@ import org.keelfs.wire.proto.MetadataProto.ChangeNodeRequest;
 import org.keelfs.wire.proto.MetadataProto.NodeDuty;
 import org.keelfs.wire.proto.MetadataProto.NodeReply;
 import org.keelfs.wire.proto.MetadataProto.RemoveNodeRequest;
+import org.keelfs.wire.proto.MetadataProto.SetNodeClassRequest;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Handles administrators' requests to remove, drain or maintain a storage node, or to accept its
- * new location. A request is rejected if the cluster could not operate after it. Before deciding,
- * the service probes the nodes, because heartbeats reveal a failure only after some seconds. An
- * unresponsive node delays the probe, so the chunks are counted afterwards. Confined to the
- * service's executor.
+ * Handles administrators' requests to remove, drain or maintain a storage node, or to change its
+ * location or disk class. A request is rejected if the cluster could not operate after it. Before
+ * deciding, the service probes the nodes, because heartbeats reveal a failure only after some
+ * seconds. An unresponsive node delays the probe, so the chunks are counted afterwards. Confined to
+ * the service's executor.
  */
 public final class NodeAdminService {
     private static final Logger LOG = LoggerFactory.getLogger(NodeAdminService.class);
@@ -83,6 +86,39 @@ public final class NodeAdminService {
         routes.add(Rpcs.REMOVE_NODE, this::remove);
         routes.add(Rpcs.CHANGE_NODE, this::change);
         routes.add(Rpcs.ACCEPT_NODE, this::accept);
+        routes.add(
+                Rpcs.SET_NODE_CLASS,
+                (rpc, request) -> decide(Rpcs.SET_NODE_CLASS, rpc, false, _ -> setClass(request)));
+    }
+
+    /**
+     * Sets the class of a store. The reply warns of a volume for which a class is then too small.
+     * That is no reason to refuse, because a class states a fact about a disk.
+     */
+    private CompletableFuture<NodeReply> setClass(SetNodeClassRequest request) {
+        NodeRow row =
+                find(request.getNode(), request.getId())
+                        .withClass(DiskClass.parse(request.getDiskClass()));
+        List<VolumeRow> volumes =
+                log.read(
+                        tables -> {
+                            MetadataFormat.requireDiskClasses(tables);
+                            return tables.volumes();
+                        });
+        LOG.info("{} now has class {}", row.name(), row.diskClass());
+        CompletableFuture<NodeRow> recorded = record(row);
+        NodeReply.Builder reply = about(row, heldBy(row));
+        for (VolumeRow volume : volumes) {
+            try {
+                nodes.placement()
+                        .requireClasses(volume.classes(), volume.replicas(), clock.nanoTime());
+            } catch (FsException e) {
+                reply.setMessage(
+                        "volume %s will use other classes too: %s"
+                                .formatted(volume.name(), e.getMessage()));
+            }
+        }
+        return recorded.thenApply(_ -> reply.build());
     }
 
     private void accept(RpcRequest rpc, AcceptNodeRequest request) {

@@ -9,6 +9,7 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
@@ -28,6 +29,7 @@ import org.keelfs.metadata.placement.FamilyMoves;
 import org.keelfs.metadata.placement.MoveChooser;
 import org.keelfs.metadata.transaction.PutNodeTransaction;
 import org.keelfs.model.ChunkId;
+import org.keelfs.model.DiskClass;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.namespace.Restores;
@@ -74,6 +76,7 @@ public final class Healer {
 
     private final MoveWindow moving;
     private final Resizes resizes;
+    private final ClassMoves classMoves;
 
     /**
      * Limit on operations that are running or waiting for a retry. Beyond it, nodes cannot request
@@ -131,6 +134,13 @@ public final class Healer {
                         epochs,
                         progress,
                         () -> dueNs = clock.nanoTime());
+        this.classMoves =
+                new ClassMoves(
+                        context,
+                        nodes,
+                        packs,
+                        chunk -> moving.contains(chunk) || moving.waits(chunk));
+        nodes.placement().useClasses(classMoves.areUsed());
     }
 
     /**
@@ -178,6 +188,11 @@ public final class Healer {
     /** The changes of the number of replicas. */
     public Resizes resizes() {
         return resizes;
+    }
+
+    /** The moves to other disk classes. */
+    public ClassMoves classMoves() {
+        return classMoves;
     }
 
     /** Sectors without a good copy. */
@@ -263,6 +278,7 @@ public final class Healer {
         long nowNs = clock.nanoTime();
         nodes.tick(nowNs);
         moving.endPauses(nowNs);
+        nodes.placement().useClasses(classMoves.areUsed());
         lookAtNodes(nowNs);
         if (log.read(Restores::isPending)) {
             return; // A move ends with a deletion, and the rows may be older than the replicas.
@@ -324,7 +340,8 @@ public final class Healer {
                         && moving.takeLarge(quiet) instanceof ChunkId chunk;
                 i++) {
             chooser = chooser == null ? chooser(nowNs) : chooser;
-            if (!resize(chunk, chooser, false, nowNs)) {
+            if (!resize(chunk, chooser, false, nowNs)
+                    && !moveToClass(chunk, chooser, false, nowNs)) {
                 begin(chunk, chooser, false, nowNs);
             }
         }
@@ -449,12 +466,12 @@ public final class Healer {
     }
 
     /**
-     * Starts changes of the replica count, unless chunks that lack a replica are waiting, which
-     * have priority.
+     * Starts changes of the replica count and of the disk class, unless chunks that lack a replica
+     * are waiting, which have priority.
      */
     private void beginResizes(long nowNs) {
         if (bytesPerSecond == 0
-                || !resizes.hasNext()
+                || !(resizes.hasNext() || classMoves.hasNext())
                 || (round.first() instanceof HealingRound.PendingMove wish
                         && wish.urgency() < MoveChooser.RACK)) {
             return;
@@ -465,6 +482,42 @@ public final class Healer {
                 tried++) {
             boolean _ = resize(resizes.next(), chooser, true, nowNs);
         }
+        for (int tried = 0;
+                tried < TRIES && classMoves.hasNext() && moving.hasSmallPlace(true);
+                tried++) {
+            boolean _ = moveToClass(classMoves.next(), chooser, true, nowNs);
+        }
+    }
+
+    /** Returns false if no replica of the chunk has to move to another class, or none can now. */
+    private boolean moveToClass(ChunkId chunk, MoveChooser chooser, boolean small, long nowNs) {
+        DiskClass wanted = classMoves.wanted(chunk);
+        if (wanted == DiskClass.NONE
+                || moving.isBusy(chunk)
+                || moving.waits(chunk)
+                || !(log.read(tables -> tables.chunk(chunk)) instanceof ChunkRow row)
+                || !(chooser.toClass(row.replicas(), wanted, row.keyId(), nodes.maintained(clock))
+                        instanceof MoveChooser.Move move)) {
+            return false;
+        }
+        if (!row.isMovable()) {
+            openIfCopy(row, nowNs);
+            return true;
+        }
+        var reseal = Reseal.move(row.replicas(), move.out(), move.target());
+        follow(
+                chunk,
+                copy(row, reseal, small),
+                small,
+                true,
+                (bytes, failure) -> {
+                    if (failure != null) {
+                        classMoves.onFailed(chunk);
+                    } else if (bytes.isPresent()) {
+                        classMoves.onMoved(chunk, chooser.misplaced(reseal.to(), wanted) == 0);
+                    }
+                });
+        return true;
     }
 
     /**
@@ -519,20 +572,18 @@ public final class Healer {
                                 .thenApply(OptionalLong::of);
         follow(
                 row.id(),
-                order.whenCompleteAsync(
-                        (bytes, failure) -> {
-                            if (failure != null || bytes.isPresent()) {
-                                resizes.onTried(
-                                        row.id(),
-                                        failure == null
-                                                ? ""
-                                                : String.valueOf(
-                                                        Futures.cause(failure).getMessage()));
-                            }
-                        },
-                        executor),
+                order,
                 small,
-                true);
+                true,
+                (bytes, failure) -> {
+                    if (failure != null || bytes.isPresent()) {
+                        resizes.onTried(
+                                row.id(),
+                                failure == null
+                                        ? ""
+                                        : String.valueOf(Futures.cause(failure).getMessage()));
+                    }
+                });
     }
 
     private void move(ChunkRow row, MoveChooser.Move move, boolean small, boolean fills) {
@@ -542,7 +593,8 @@ public final class Healer {
                 row.id(),
                 copy(row, Reseal.move(row.replicas(), move.out(), move.target()), small),
                 small,
-                fills);
+                fills,
+                (_, _) -> {});
     }
 
     private CompletableFuture<OptionalLong> copy(ChunkRow row, Reseal reseal, boolean small) {
@@ -553,12 +605,17 @@ public final class Healer {
     }
 
     private void follow(
-            ChunkId chunk, CompletableFuture<OptionalLong> order, boolean small, boolean fills) {
+            ChunkId chunk,
+            CompletableFuture<OptionalLong> order,
+            boolean small,
+            boolean fills,
+            BiConsumer<OptionalLong, @Nullable Throwable> onEnded) {
         moving.onBegun(chunk, small);
         var _ =
                 order.whenCompleteAsync(
                         (bytes, failure) -> {
                             end(chunk, failure);
+                            onEnded.accept(bytes, failure);
                             if (failure == null) {
                                 bytes.ifPresentOrElse(
                                         progress::onMoved, () -> moving.onLarge(chunk, fills));

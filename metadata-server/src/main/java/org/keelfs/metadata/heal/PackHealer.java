@@ -3,6 +3,7 @@ package org.keelfs.metadata.heal;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -63,6 +64,10 @@ public final class PackHealer {
     private final RebuildDriver driver;
     private final FragmentRollCall rollCall;
     private final Set<Long> rebuilding = new HashSet<>();
+
+    /** The packs that {@link ClassMoves} has last found on another disk class. */
+    private final Set<Long> misplaced = new LinkedHashSet<>();
+
     private final Map<Long, FailedRebuild> failed = new HashMap<>();
     private Set<NodeId> leaving = Set.of();
     private HealingRound round = new HealingRound();
@@ -134,6 +139,16 @@ public final class PackHealer {
         dueNs = context.clock().nanoTime();
     }
 
+    /** The next round moves a fragment of each of these packs to the pack's disk class. */
+    void onMisplaced(Set<Long> packs) {
+        misplaced.clear();
+        misplaced.addAll(packs);
+        if (!packs.isEmpty()) {
+            round.retrySoon();
+            dueNs = context.clock().nanoTime();
+        }
+    }
+
     /** A node has come or gone. */
     void onNodesChanged() {
         failed.clear();
@@ -177,7 +192,12 @@ public final class PackHealer {
         FragmentChooser chooser = chooser();
         HealingRound present = round;
         if (present.begin()) {
-            census.afterNextCount(count -> present.onCount(count.packSets(), count.damagedPacks()));
+            census.afterNextCount(
+                    count -> {
+                        Set<Long> named = new LinkedHashSet<>(count.damagedPacks());
+                        named.addAll(misplaced);
+                        present.onCount(count.packSets(), named);
+                    });
         }
         if (context.log().read(tables -> present.findRebuilds(tables, chooser)).isWalked()) {
             if (!nodes.areAllAlive(nowNs)) {

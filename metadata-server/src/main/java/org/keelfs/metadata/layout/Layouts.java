@@ -169,11 +169,16 @@ public final class Layouts {
 
     private final class NodePlacer implements LayoutTable.Placer {
         @Override
-        public ReplicaSet position(int replicas, long epoch) {
+        public ReplicaSet position(VolumeRow volume, long epoch) {
             try {
                 ReplicaSet chosen =
                         nodes.placement()
-                                .choose(replicas, nodes.maintained(clock), epoch, clock.nanoTime());
+                                .choose(
+                                        volume.replicas(),
+                                        volume.classes(),
+                                        nodes.maintained(clock),
+                                        epoch,
+                                        clock.nanoTime());
                 nodes.placement().notePlaced(chosen.nodes(), List.of());
                 return chosen;
             } catch (FsException e) {

@@ -8,6 +8,7 @@ import java.util.stream.Stream;
 import org.keelfs.metrics.Meters;
 import org.keelfs.metrics.Meters.Sample;
 import org.keelfs.metrics.Metric;
+import org.keelfs.report.ClassReport;
 import org.keelfs.report.ClusterHealth;
 import org.keelfs.report.ClusterReport;
 import org.keelfs.report.ClusterReport.MountSummary;
@@ -35,6 +36,7 @@ public record ClusterMetrics(Monitor monitor) {
         meters.gauge(Metric.CLUSTER_HEALING, () -> monitor.status().getHealingChunks());
         meters.gauges(Metric.CLUSTER_UNDER_REPLICATED, this::shortChunks);
         meters.gauges(Metric.CLUSTER_SPACE, this::clusterSpace);
+        meters.gauges(Metric.CLASS_SPACE, this::classSpaces);
         meters.gauges(
                 Metric.CLUSTER_PACKS,
                 Meters.of(
@@ -107,6 +109,17 @@ public record ClusterMetrics(Monitor monitor) {
                 new Sample(space.totalBytes(), "total"),
                 new Sample(space.freeBytes(), "free"),
                 new Sample(space.storedBytes(), "stored"));
+    }
+
+    private Stream<Sample> classSpaces() {
+        return ClassReport.of(monitor.status()).stream()
+                .flatMap(
+                        each ->
+                                Stream.of(
+                                        new Sample(each.space().totalBytes(), each.name(), "total"),
+                                        new Sample(each.space().freeBytes(), each.name(), "free"),
+                                        new Sample(
+                                                each.misplacedBytes(), each.name(), "misplaced")));
     }
 
     private Stream<Sample> nodes(ToDoubleFunction<NodeStatus> value) {

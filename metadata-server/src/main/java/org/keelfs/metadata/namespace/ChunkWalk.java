@@ -38,6 +38,17 @@ public final class ChunkWalk {
      */
     public static void forEach(
             Tables tables, IntPredicate volumes, Runnable onProgress, PositionVisitor visitor) {
+        forEachLive(tables, volumes, onProgress, visitor);
+        for (SnapshotRow layer : tables.snapshots().all()) {
+            if (volumes.test(layer.volume())) {
+                forEachSaved(tables, layer, onProgress, visitor);
+            }
+        }
+    }
+
+    /** The part of {@link #forEach} that visits the files and the early chunks. */
+    public static void forEachLive(
+            Tables tables, IntPredicate volumes, Runnable onProgress, PositionVisitor visitor) {
         for (List<InodeRow> rows :
                 Pages.of(new InodeId(0), PAGE, tables::inodesAfter, InodeRow::id)) {
             onProgress.run();
@@ -54,20 +65,21 @@ public final class ChunkWalk {
                         .forEach(early -> visitFile(tables, session.volume(), early, visitor));
             }
         }
-        for (SnapshotRow layer : tables.snapshots().all()) {
-            if (volumes.test(layer.volume())) {
-                tables.snapshots()
-                        .forEachSavedChunk(
-                                layer,
-                                (file, entry) -> {
-                                    onProgress.run();
-                                    visitor.visit(
-                                            layer.volume(),
-                                            new ChunkPosition(file, entry.index()),
-                                            entry.chunk());
-                                });
-            }
-        }
+    }
+
+    /** The part of {@link #forEach} that visits the layer of one snapshot. */
+    public static void forEachSaved(
+            Tables tables, SnapshotRow layer, Runnable onProgress, PositionVisitor visitor) {
+        tables.snapshots()
+                .forEachSavedChunk(
+                        layer,
+                        (file, entry) -> {
+                            onProgress.run();
+                            visitor.visit(
+                                    layer.volume(),
+                                    new ChunkPosition(file, entry.index()),
+                                    entry.chunk());
+                        });
     }
 
     private static void visitFile(

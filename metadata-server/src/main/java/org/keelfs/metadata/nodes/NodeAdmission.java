@@ -6,7 +6,9 @@ import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Endpoints;
+import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
+import org.keelfs.model.DiskClass;
 import org.keelfs.model.NodeId;
 import org.keelfs.register.NonVoting;
 import org.keelfs.schema.NodeRow;
@@ -34,9 +36,9 @@ public final class NodeAdmission {
      * If a store has registered more recently than its row says, this server is running on an
      * older copy of its own database, and the store keeps its votes.
      *
-     * A name keeps the rack and the host of its first registration, even for a new store.
-     * Otherwise a node could attract replicas by claiming a location of its own. Only an
-     * administrator changes them, with `keelfs node accept`.
+     * A name keeps the rack, the host and the disk class of its first registration, even for a new
+     * store. Otherwise a node could attract replicas by a false claim. Only an administrator
+     * changes them, with `keelfs node accept` and `keelfs node set`.
      *
      * A lost reply does no harm, because the store registers again and finds its own start in the
      * row.
@@ -102,7 +104,7 @@ public final class NodeAdmission {
                 .map(Known::row)
                 .filter(older -> older.name().equals(row.name()))
                 .findFirst()
-                .map(older -> row.locatedAt(older.location()))
+                .map(older -> row.locatedAt(older.location()).withClass(older.diskClass()))
                 .orElse(row);
     }
 
@@ -124,6 +126,11 @@ public final class NodeAdmission {
             return refused(
                     "its configuration says name: %s, but its certificate is for %s",
                     request.getName(), certificate);
+        }
+        try {
+            var _ = DiskClass.parse(request.getDiskClass());
+        } catch (FsException e) {
+            return refused("%s", e.getMessage());
         }
         if (request.getStartsCount() == 0) {
             return refused("its request names no start");
@@ -271,7 +278,8 @@ public final class NodeAdmission {
                 before == null ? request.getHostname() : before.hostname(),
                 before == null ? 0 : before.replacement(),
                 before == null ? 0 : before.maintainedUntilMs(),
-                before == null ? NodeRow.Comparison.NONE : before.comparison());
+                before == null ? NodeRow.Comparison.NONE : before.comparison(),
+                before == null ? DiskClass.parse(request.getDiskClass()) : before.diskClass());
     }
 
     private static Answer refused(String format, @Nullable Object... arguments) {

@@ -8,15 +8,21 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
 import org.keelfs.metadata.nodes.NodeTable.Node;
 import org.keelfs.metadata.placement.Candidate;
+import org.keelfs.metadata.placement.ClassPlacement;
 import org.keelfs.metadata.placement.Copysets;
 import org.keelfs.metadata.placement.FragmentPlacement;
 import org.keelfs.metadata.placement.PlaceableSpace;
-import org.keelfs.metadata.placement.Placement;
+import org.keelfs.model.DiskClass;
 import org.keelfs.model.ErasureCode;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
+import org.keelfs.schema.NodeRow;
+import org.keelfs.schema.VolumeClasses;
 
 /**
  * Chooses storage nodes for new chunks, and lists those that can take a moved replica. It turns the
@@ -26,9 +32,30 @@ import org.keelfs.model.ReplicaSet;
 public final class NodePlacement {
     private final NodeTable table;
     private Copysets copysets = new Copysets(List.of());
+    private boolean usesClasses;
 
     NodePlacement(NodeTable table) {
         this.table = table;
+    }
+
+    /**
+     * Sets whether healing, rebalancing and reads go by disk classes. They do not until a volume or
+     * a pack has a class, because {@code cluster join} gives a class to every new node, which would
+     * otherwise get nothing from the older nodes.
+     */
+    public void useClasses(boolean uses) {
+        usesClasses = uses;
+    }
+
+    /** The class that healing, rebalancing and reads go by. */
+    DiskClass effectiveClass(NodeRow row) {
+        return usesClasses ? row.diskClass() : DiskClass.NONE;
+    }
+
+    private List<Candidate> withEffectiveClasses(List<Candidate> nodes) {
+        return usesClasses
+                ? nodes
+                : nodes.stream().map(node -> node.withClass(DiskClass.NONE)).toList();
     }
 
     /** The {@link #candidates} that are alive and have free space. */
@@ -44,7 +71,26 @@ public final class NodePlacement {
      * else the newest, is included, so that the replicas of a new chunk never share a certificate.
      */
     public List<Candidate> candidates(long nowNs) {
+        return withEffectiveClasses(classified(nowNs));
+    }
+
+    /** The {@link #candidates} with their own classes, even before {@link #useClasses}. */
+    public List<Candidate> classified(long nowNs) {
         return candidates(node -> !isLastChoice(node), nowNs);
+    }
+
+    /**
+     * Throws unless the nodes suffice for these classes. Dead nodes count, because other classes
+     * step in for them.
+     */
+    public void requireClasses(VolumeClasses classes, int replicas, long nowNs) {
+        List<Candidate> all = classified(nowNs);
+        Stream.of(classes.main(), classes.snapshots())
+                .filter(each -> each != DiskClass.NONE)
+                .forEach(each -> ClassPlacement.requireWide(all, each, replicas));
+        if (classes.overflow() != DiskClass.NONE) {
+            ClassPlacement.requireWide(all, classes.overflow(), 1);
+        }
     }
 
     private List<Candidate> candidates(Predicate<Node> filter, long nowNs) {
@@ -72,27 +118,59 @@ public final class NodePlacement {
     }
 
     /**
-     * Chooses the nodes of a new chunk with {@link Placement#choose}. Draining and unreachable
+     * Chooses the nodes of a new chunk with {@link ClassPlacement#choose}. Draining and unreachable
      * nodes are the last choice.
      *
      * @param avoided further nodes that get a replica only if the other live nodes are too few
      */
-    public ReplicaSet choose(int replicas, Set<NodeId> avoided, long seed, long nowNs) {
+    public ReplicaSet choose(
+            int replicas, VolumeClasses classes, Set<NodeId> avoided, long seed, long nowNs) {
         List<Candidate> all = candidates(_ -> true, nowNs);
         Set<NodeId> last = new LinkedHashSet<>(lastChoices());
         last.addAll(avoided);
-        List<Candidate> preferred = all.stream().filter(c -> !last.contains(c.node())).toList();
+        var main = VolumeClasses.of(classes.main());
+        List<Candidate> preferred =
+                all.stream()
+                        .filter(c -> !last.contains(c.node()) && main.includes(c.diskClass()))
+                        .toList();
         return new ReplicaSet(
-                reuse(Placement.choose(all, last, replicas, seed).nodes(), preferred, seed));
+                reuse(
+                        ClassPlacement.choose(all, last, replicas, classes, seed).nodes(),
+                        preferred,
+                        seed));
     }
 
     /**
      * Chooses the nodes for the fragments of an erasure-coded chunk (pack) with {@link
      * FragmentPlacement#choose}.
+     *
+     * @param strict whether to fail if the main class has too few live nodes. Otherwise all classes
+     *     are used then
      */
-    public List<NodeId> choose(ErasureCode code, long seed, long nowNs) {
-        List<Candidate> all = candidates(nowNs);
-        return reuse(FragmentPlacement.choose(all, code, seed), all, seed);
+    public List<NodeId> choose(
+            ErasureCode code, VolumeClasses classes, boolean strict, long seed, long nowNs) {
+        List<Candidate> all = classified(nowNs);
+        if (classes.main() == DiskClass.NONE) {
+            return choose(code, all, seed);
+        }
+        try {
+            return choose(code, ClassPlacement.of(classes.main(), all), seed);
+        } catch (FsException e) {
+            if (e.errno() == Errno.ENOSPC && classes.overflow() != DiskClass.NONE) {
+                return choose(
+                        code,
+                        all.stream().filter(node -> classes.includes(node.diskClass())).toList(),
+                        seed);
+            }
+            if (e.errno() == Errno.ENOSPC || strict) {
+                throw ClassPlacement.naming(classes.main(), e);
+            }
+            return choose(code, all, seed);
+        }
+    }
+
+    private List<NodeId> choose(ErasureCode code, List<Candidate> nodes, long seed) {
+        return reuse(FragmentPlacement.choose(nodes, code, seed), nodes, seed);
     }
 
     private List<NodeId> reuse(List<NodeId> proposal, List<Candidate> candidates, long seed) {
@@ -113,25 +191,39 @@ public final class NodePlacement {
     }
 
     /** Bytes of files with this many replicas that {@link #choose} can still place. */
-    public long placeableBytes(int replicas, long nowNs) {
-        return PlaceableSpace.bytes(candidates(_ -> true, nowNs), lastChoices(), replicas);
+    public long placeableBytes(int replicas, VolumeClasses classes, long nowNs) {
+        List<Candidate> all = candidates(_ -> true, nowNs);
+        List<Candidate> pool = ClassPlacement.pool(all, replicas, classes);
+        long bytes = PlaceableSpace.bytes(all, lastChoices(), replicas);
+        return pool.size() == all.size()
+                ? bytes
+                : Math.min(
+                        bytes,
+                        PlaceableSpace.bytes(pool, lastChoices(), Math.min(replicas, pool.size())));
+    }
+
+    /** The nodes whose space limits {@link #placeableBytes}. */
+    public List<Candidate> pool(int replicas, VolumeClasses classes, long nowNs) {
+        return ClassPlacement.pool(candidates(_ -> true, nowNs), replicas, classes);
     }
 
     /** All nodes, including those that no longer get replicas. */
     public List<Candidate> allNodes(long nowNs) {
-        return table.all().stream().map(node -> candidate(node, nowNs)).toList();
+        return withEffectiveClasses(
+                table.all().stream().map(node -> candidate(node, nowNs)).toList());
     }
 
     private Candidate candidate(Node node, long nowNs) {
         return new Candidate(
-                node.row().id(),
-                node.row().name(),
-                node.row().rack(),
-                node.row().hostname(),
-                node.isRegistered() ? node.report().freeBytes() : Long.MAX_VALUE >>> 1,
-                node.report().totalBytes(),
-                (long) node.load,
-                table.isAlive(node.row().id(), nowNs));
+                        node.row().id(),
+                        node.row().name(),
+                        node.row().rack(),
+                        node.row().hostname(),
+                        node.isRegistered() ? node.report().freeBytes() : Long.MAX_VALUE >>> 1,
+                        node.report().totalBytes(),
+                        (long) node.load,
+                        table.isAlive(node.row().id(), nowNs))
+                .withClass(node.row().diskClass());
     }
 
     /**

@@ -22,6 +22,7 @@ import org.keelfs.metadata.monitor.ClockDifference;
 import org.keelfs.metrics.Latencies;
 import org.keelfs.metrics.RecentLatencies;
 import org.keelfs.model.ChunkId;
+import org.keelfs.model.DiskClass;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.rpc.RpcPeer;
@@ -553,7 +554,8 @@ public final class NodeTable {
             replica.setName(node.row.name())
                     .setHost(node.row.host())
                     .setPort(isRevoked(node) ? 0 : node.row.port());
-            replica.setRemoved(node.row.gone());
+            replica.setRemoved(node.row.gone())
+                    .setDiskClass(placement.effectiveClass(node.row).ordinal());
             replica.setRackHash(NameHash.of(node.row.rack()))
                     .setHostnameHash(NameHash.of(node.row.hostname()));
         }
@@ -645,16 +647,17 @@ public final class NodeTable {
     }
 
     /**
-     * Returns one report for each file system of the nodes. Of the nodes that share one, the one
-     * with the most free space counts, so that no node can make another one's disk look full.
+     * Returns one report for each file system of the nodes of some classes. Of the nodes that share
+     * one, the one with the most free space counts, so that no node can make another one's disk
+     * look full.
      */
-    public Collection<NodeReport> reportsByFileSystem() {
+    public Collection<NodeReport> reportsByFileSystem(Predicate<DiskClass> classes) {
         // Directories with project quotas share a device, but each has its own size.
         record Disk(long fileSystemId, long totalBytes, @Nullable NodeId unidentified) {}
         var reports = new LinkedHashMap<Disk, NodeReport>();
         for (Node node : nodes.values()) {
             long id = node.report.fileSystemId();
-            if (!node.row.gone()) {
+            if (!node.row.gone() && classes.test(node.row.diskClass())) {
                 reports.merge(
                         new Disk(id, node.report.totalBytes(), id == 0 ? node.row.id() : null),
                         node.report,

@@ -4,6 +4,8 @@ import java.util.List;
 import org.keelfs.metadata.layout.rules.PackDraft;
 import org.keelfs.metadata.layout.rules.PackRules;
 import org.keelfs.metadata.log.Transaction;
+import org.keelfs.model.DiskClass;
+import org.keelfs.schema.Counter;
 import org.keelfs.schema.Tables;
 
 /**
@@ -14,6 +16,9 @@ public record CommitPackTransaction(PackRules rules, PackDraft draft, List<byte[
     @Override
     public Long apply(Tables tables) {
         rules.commit(tables, draft, hashes);
+        if (draft.pack().diskClass() != DiskClass.NONE) {
+            tables.putCounter(Counter.DISK_CLASSES, 1);
+        }
         return draft.pack().id();
     }
 }

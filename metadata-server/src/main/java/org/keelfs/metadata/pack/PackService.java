@@ -19,7 +19,6 @@ import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.rpc.Rpcs;
-import org.keelfs.wire.PackCodec;
 import org.keelfs.wire.proto.PackProto.BeginPackRequest;
 import org.keelfs.wire.proto.PackProto.CommitPackReply;
 import org.keelfs.wire.proto.PackProto.CommitPackRequest;
@@ -59,7 +58,7 @@ public record PackService(SessionGate gate, SessionService sessions, Packing pac
                 Rpcs.BEGIN_PACK,
                 () -> {
                     if (request.getOnlyCheck()) {
-                        packing.requireNodes(PackCodec.decode(request.getForm()).code());
+                        packing.requireNodes(session.volume(), request);
                         return CompletableFuture.completedFuture(PackGrant.getDefaultInstance());
                     }
                     return packing.begin(allowed(session, at, Use.WRITE), at, request);

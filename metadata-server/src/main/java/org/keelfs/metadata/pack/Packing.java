@@ -28,6 +28,7 @@ import org.keelfs.metadata.transaction.DiscardFragmentsTransaction;
 import org.keelfs.metadata.transaction.DrawIdsTransaction;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.ChunkPosition;
+import org.keelfs.model.DiskClass;
 import org.keelfs.model.ErasureCode;
 import org.keelfs.model.FileSize;
 import org.keelfs.model.NodeId;
@@ -35,11 +36,14 @@ import org.keelfs.model.SectorRun;
 import org.keelfs.model.SessionId;
 import org.keelfs.namespace.Packs;
 import org.keelfs.namespace.Restores;
+import org.keelfs.schema.Counter;
 import org.keelfs.schema.Fragment;
+import org.keelfs.schema.MetadataFormat;
 import org.keelfs.schema.PackForm;
 import org.keelfs.schema.PackRow;
 import org.keelfs.schema.PackedChunkRow;
 import org.keelfs.schema.Tables;
+import org.keelfs.schema.VolumeClasses;
 import org.keelfs.schema.VolumeRow;
 import org.keelfs.wire.PackCodec;
 import org.keelfs.wire.proto.NodeProto.SignedCapability;
@@ -122,13 +126,54 @@ public final class Packing {
      * Handles a BEGIN_PACK that only checks. EBUSY means that the nodes suffice, and only a pending
      * restore is in the way.
      */
-    public void requireNodes(ErasureCode code) {
-        var _ = place(code, 0);
+    public void requireNodes(int volume, BeginPackRequest request) {
+        var _ =
+                place(
+                        PackCodec.decode(request.getForm()).code(),
+                        classes(volume, request),
+                        true,
+                        0);
         PackRules.requireNoRestore(log.read(Restores::isPending));
     }
 
-    private List<NodeId> place(ErasureCode code, long seed) {
-        return nodes.placement().choose(code, seed, context.clock().nanoTime());
+    private List<NodeId> place(ErasureCode code, VolumeClasses classes, boolean strict, long seed) {
+        return nodes.placement().choose(code, classes, strict, seed, context.clock().nanoTime());
+    }
+
+    /** The class that a packer asks for, or else those of its volume. */
+    private VolumeClasses classes(int volume, BeginPackRequest request) {
+        DiskClass wanted = DiskClass.parse(request.getDiskClass());
+        return log.read(
+                tables -> {
+                    if (wanted == DiskClass.NONE) {
+                        return tables.volume(volume) instanceof VolumeRow row
+                                ? row.classes()
+                                : VolumeClasses.NONE;
+                    }
+                    MetadataFormat.requireDiskClasses(tables);
+                    return VolumeClasses.of(wanted);
+                });
+    }
+
+    /**
+     * Gives an existing pack another class, to which the healer then moves it. A shared pack only
+     * gets a slower class, because it may be below two rules, which would move it back and forth.
+     */
+    private CompletableFuture<PackGrant> reclassify(ChunkPosition at, long pack, DiskClass wanted) {
+        return log.submitSynced(
+                tables -> {
+                    if (at.index() >= 0
+                            && Packs.at(tables, at.inode(), at.index()) == pack
+                            && tables.packs().pack(pack) instanceof PackRow row
+                            && row.diskClass() != wanted
+                            && (row.references() == 1 || wanted.compareTo(row.diskClass()) > 0)) {
+                        tables.packs().putPack(row.withClass(wanted));
+                        if (wanted != DiskClass.NONE) {
+                            tables.putCounter(Counter.DISK_CLASSES, 1);
+                        }
+                    }
+                    return PackGrant.getDefaultInstance();
+                });
     }
 
     /** Handles BEGIN_PACK. The caller has checked that the session may access the file. */
@@ -137,6 +182,10 @@ public final class Packing {
         if (request.getRenew() != 0) {
             return CompletableFuture.completedFuture(
                     grant(asker, draft(asker, at, request.getRenew())));
+        }
+        VolumeClasses classes = classes(asker.volume(), request);
+        if (request.getReclassify() != 0) {
+            return reclassify(at, request.getReclassify(), classes.main());
         }
         ChunkId chunk = request.getChunk() == 0 ? null : new ChunkId(request.getChunk());
         PackForm form = scoped(asker, PackCodec.decode(request.getForm()));
@@ -165,7 +214,7 @@ public final class Packing {
         if (equal != null) {
             return CompletableFuture.completedFuture(drafted.apply(equal, true));
         }
-        List<NodeId> chosen = place(form.code(), epochs.draw());
+        List<NodeId> chosen = place(form.code(), classes, false, epochs.draw());
         nodes.placement().notePlaced(chosen, List.of());
         return log.submitSynced(new DrawIdsTransaction(1 + chosen.size()))
                 .thenApplyAsync(
@@ -188,7 +237,8 @@ public final class Packing {
                                             volume.replicas(),
                                             form,
                                             fragments,
-                                            0),
+                                            0,
+                                            classes.main()),
                                     false);
                         },
                         context.executor());

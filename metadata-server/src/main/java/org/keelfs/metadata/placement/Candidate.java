@@ -1,5 +1,6 @@
 package org.keelfs.metadata.placement;
 
+import org.keelfs.model.DiskClass;
 import org.keelfs.model.NodeId;
 
 /**
@@ -15,6 +16,7 @@ import org.keelfs.model.NodeId;
  * @param totalBytes size of its disk, or 0 if unknown
  * @param load replicas placed there recently; a less busy node is chosen more often
  * @param alive whether its last heartbeat is recent
+ * @param diskClass the kind of its disk
  */
 public record Candidate(
         NodeId node,
@@ -24,9 +26,27 @@ public record Candidate(
         long freeBytes,
         long totalBytes,
         long load,
-        boolean alive) {
+        boolean alive,
+        DiskClass diskClass) {
     /** A node with less free space is full. This is one chunk of the largest size. */
     public static final long FREE_BYTES_MIN = 64L << 20;
+
+    /** A node without a disk class. */
+    public Candidate(
+            NodeId node,
+            String name,
+            String rack,
+            String hostname,
+            long freeBytes,
+            long totalBytes,
+            long load,
+            boolean alive) {
+        this(node, name, rack, hostname, freeBytes, totalBytes, load, alive, DiskClass.NONE);
+    }
+
+    public Candidate withClass(DiskClass next) {
+        return new Candidate(node, name, rack, hostname, freeBytes, totalBytes, load, alive, next);
+    }
 
     /**
      * Whether the node has enough free space for a replica. For a dead node, its last report is
@@ -51,6 +71,7 @@ public record Candidate(
                 Math.max(totalBytes, FREE_BYTES_MIN),
                 totalBytes,
                 0,
-                alive);
+                alive,
+                diskClass);
     }
 }

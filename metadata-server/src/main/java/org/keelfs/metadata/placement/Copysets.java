@@ -168,6 +168,7 @@ public final class Copysets {
                     Candidate target = Objects.requireNonNull(usable.get(id));
                     double gain = out.fill() - target.fill();
                     if (gain > bestGain
+                            && out.diskClass() == target.diskClass()
                             && !set.contains(out.node())
                             && Placement.mayReplace(members, out.node(), target)
                             && spread.allowsSwap(out, target)) {

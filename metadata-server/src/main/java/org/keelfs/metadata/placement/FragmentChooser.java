@@ -11,6 +11,7 @@ import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.ChunkId;
+import org.keelfs.model.DiskClass;
 import org.keelfs.model.ErasureCode;
 import org.keelfs.model.NodeId;
 import org.keelfs.schema.Fragment;
@@ -179,7 +180,7 @@ public final class FragmentChooser {
                         code,
                         seed);
         if (target == null) {
-            target = another(targets, staying, code, seed);
+            target = another(targets, staying, pack, index, seed);
         }
         // A fragment on a crowded host is better than none.
         return target != null || isGood(fragment)
@@ -201,10 +202,62 @@ public final class FragmentChooser {
         return usable.stream().filter(node -> !Placement.isAmong(others, node)).toList();
     }
 
+    /** Prefers the class of the pack, or else that of the fragment's node. */
     private @Nullable Candidate another(
-            List<Candidate> targets, List<Candidate> staying, ErasureCode code, long seed) {
+            List<Candidate> targets, List<Candidate> staying, PackRow pack, int index, long seed) {
+        ErasureCode code = pack.form().code();
+        DiskClass wanted =
+                pack.diskClass() == DiskClass.NONE
+                                && nodes.get(pack.fragments().get(index).node())
+                                        instanceof Candidate old
+                        ? old.diskClass()
+                        : pack.diskClass();
+        List<Candidate> allowed = FragmentPlacement.allowed(targets, staying, code);
+        List<Candidate> own = ClassPlacement.of(wanted, allowed);
+        // A rack may be lost with up to m fragments, so a wider spread is no reason to leave the
+        // class.
+        boolean isSafe =
+                own.size() < allowed.size()
+                        && Placement.another(own, staying, seed) instanceof Candidate best
+                        && new Spread(staying).inRackOf(best) < code.parity();
         return copysets.another(
-                FragmentPlacement.allowed(targets, staying, code), staying, code.fragments(), seed);
+                isSafe ? own : ClassPlacement.preferring(wanted, allowed, staying),
+                staying,
+                code.fragments(),
+                seed);
+    }
+
+    /** The number of fragments that are not on the pack's class. */
+    public int misplaced(PackRow pack) {
+        return pack.diskClass() == DiskClass.NONE
+                ? 0
+                : (int)
+                        pack.fragments().stream()
+                                .filter(
+                                        each ->
+                                                nodes.get(each.node()) instanceof Candidate node
+                                                        && node.diskClass() != pack.diskClass())
+                                .count();
+    }
+
+    /** A move of a fragment to the pack's class after which no rack or host is more of a risk. */
+    private @Nullable FragmentMove toClass(PackRow pack, List<Candidate> members) {
+        ErasureCode code = pack.form().code();
+        for (int i = 0; i < members.size(); i++) {
+            Candidate out = members.get(i);
+            if (pack.diskClass() != DiskClass.NONE && out.diskClass() != pack.diskClass()) {
+                List<Candidate> staying = others(pack, out.node());
+                var rest = new Spread(staying);
+                List<Candidate> targets =
+                        ClassPlacement.withRoom(pack.diskClass(), targets(pack, i));
+                if (another(targets, staying, pack, i, pack.id()) instanceof Candidate target
+                        && rest.inRackOf(target)
+                                <= Math.max(rest.inRackOf(out), code.parity() - 1)) {
+                    return new FragmentMove(MoveChooser.FILL, i, target.node(), "");
+                }
+            }
+        }
+        return null;
     }
 
     private List<Candidate> others(PackRow pack, NodeId but) {
@@ -218,7 +271,8 @@ public final class FragmentChooser {
 
     /**
      * Finds a move that improves a healthy pack: away from a certificate with two fragments, away
-     * from a host or rack with more than m, to an emptier disk, or out of a surplus set.
+     * from a host or rack with more than m, to its class, to an emptier disk, or out of a surplus
+     * set.
      */
     private @Nullable FragmentMove improve(PackRow pack) {
         ErasureCode code = pack.form().code();
@@ -237,7 +291,7 @@ public final class FragmentChooser {
             if (host || spread.inRackOf(out) > code.parity()) {
                 List<Candidate> staying = others(pack, out.node());
                 var rest = new Spread(staying);
-                Candidate target = another(targets(pack, i), staying, code, pack.id());
+                Candidate target = another(targets(pack, i), staying, pack, i, pack.id());
                 if (target != null && (host || rest.inRackOf(target) < rest.inRackOf(out))) {
                     return new FragmentMove(
                             host ? MoveChooser.HOST : MoveChooser.RACK, i, target.node(), "");
@@ -266,6 +320,9 @@ public final class FragmentChooser {
                 }
             }
         }
+        if (toClass(pack, members) instanceof FragmentMove move) {
+            return move;
+        }
         if (filling == null
                 && copysets.consolidate(members, usableById) instanceof MoveChooser.Move move) {
             return new FragmentMove(
@@ -289,7 +346,8 @@ public final class FragmentChooser {
         return emptier.stream()
                 .filter(
                         node ->
-                                !Placement.isAmong(staying, node)
+                                node.diskClass() == out.diskClass()
+                                        && !Placement.isAmong(staying, node)
                                         && rest.inRackOf(node) <= rest.inRackOf(out)
                                         && rest.onHostOf(node) <= rest.onHostOf(out))
                 .toList();

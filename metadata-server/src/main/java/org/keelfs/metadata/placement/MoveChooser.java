@@ -12,6 +12,7 @@ import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.model.DiskClass;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.schema.ChunkRow;
@@ -302,13 +303,56 @@ public final class MoveChooser {
                         ? row.replicas().hashCode()
                         : row.keyId();
         while (chosen.size() < size) {
-            Candidate next = copysets.another(from, chosen, size, seed);
+            List<Candidate> targets =
+                    grows
+                            ? ClassPlacement.preferring(
+                                    members.getFirst().diskClass(), from, chosen)
+                            : from;
+            Candidate next = copysets.another(targets, chosen, size, seed);
             if (next == null) {
                 return null;
             }
             chosen.add(next);
         }
         return new ReplicaSet(chosen.stream().map(Candidate::node).toList());
+    }
+
+    /** The number of replicas that are not on this class. */
+    public int misplaced(ReplicaSet replicas, DiskClass wanted) {
+        return wanted == DiskClass.NONE
+                ? 0
+                : replicas.size() - ClassPlacement.of(wanted, members(replicas)).size();
+    }
+
+    /**
+     * Chooses a move that brings one more replica to a class, and spreads the chunk no worse.
+     * Returns null if there is none, or if the chunk needs healing first.
+     *
+     * @param family the key id. The members of a family get the same nodes, as in {@link
+     *     #choose(ChunkRow)}
+     */
+    public @Nullable Move toClass(
+            ReplicaSet replicas, DiskClass wanted, long family, Set<NodeId> maintained) {
+        List<Candidate> members = members(replicas);
+        if (!members.stream().allMatch(node -> node.alive() && !leaving.contains(node.node()))) {
+            return null;
+        }
+        List<Candidate> targets =
+                ClassPlacement.withRoom(wanted, usable).stream()
+                        .filter(node -> !maintained.contains(node.node()))
+                        .map(Candidate::unused)
+                        .toList();
+        var spread = new Spread(members);
+        for (Candidate out : shuffled(members, family)) {
+            if (out.diskClass() != wanted
+                    && copysets.another(
+                                    targets, without(members, out.node()), members.size(), family)
+                            instanceof Candidate target
+                    && with(members, out.node(), target).isAsSafeAs(spread)) {
+                return new Move(out.node(), target.node());
+            }
+        }
+        return null;
     }
 
     private @Nullable Move choose(ReplicaSet replicas, long seed, List<Candidate> targets) {
@@ -399,6 +443,7 @@ public final class MoveChooser {
 
     private static boolean evensOut(List<Candidate> members, Candidate out, Candidate target) {
         return isFuller(out, target)
+                && out.diskClass() == target.diskClass()
                 && Placement.mayReplace(members, out.node(), target)
                 && !new Spread(members).isWiderThan(with(members, out.node(), target));
     }
@@ -426,7 +471,14 @@ public final class MoveChooser {
 
     private @Nullable Candidate another(
             List<Candidate> targets, List<Candidate> members, NodeId out, long seed) {
-        return copysets.another(without(targets, out), without(members, out), members.size(), seed);
+        List<Candidate> staying = without(members, out);
+        DiskClass diskClass =
+                nodes.get(out) instanceof Candidate node ? node.diskClass() : DiskClass.NONE;
+        return copysets.another(
+                ClassPlacement.preferring(diskClass, without(targets, out), staying),
+                staying,
+                members.size(),
+                seed);
     }
 
     private static List<Candidate> without(List<Candidate> nodes, NodeId out) {

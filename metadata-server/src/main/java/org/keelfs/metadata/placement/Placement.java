@@ -9,8 +9,10 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
+import org.keelfs.model.DiskClass;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
+import org.keelfs.schema.VolumeClasses;
 
 /** Chooses the nodes of a new chunk. Pure: the same candidates and seed give the same set. */
 public final class Placement {
@@ -30,6 +32,16 @@ public final class Placement {
      */
     public static ReplicaSet choose(
             List<Candidate> candidates, Set<NodeId> lastChoices, int replicas, long seed) {
+        return choose(candidates, lastChoices, replicas, VolumeClasses.NONE, seed);
+    }
+
+    /** Chooses as without classes, but among equally safe nodes it prefers those of the classes. */
+    static ReplicaSet choose(
+            List<Candidate> candidates,
+            Set<NodeId> lastChoices,
+            int replicas,
+            VolumeClasses classes,
+            long seed) {
         if (candidates.size() < replicas) {
             throw new FsException(
                     Errno.EIO,
@@ -60,7 +72,7 @@ public final class Placement {
                             .formatted(
                                     withSpace.size(), candidates.size(), aliveWithSpace, replicas));
         }
-        return new ReplicaSet(spread(withSpace, lastChoices, replicas, seed));
+        return new ReplicaSet(spread(withSpace, lastChoices, replicas, classes, seed));
     }
 
     /**
@@ -78,6 +90,7 @@ public final class Placement {
                         .toList(),
                 Set.of(),
                 new Spread(staying),
+                VolumeClasses.NONE,
                 seed);
     }
 
@@ -117,11 +130,16 @@ public final class Placement {
      * host. The last choices come after the other live nodes, and dead nodes after these.
      */
     private static List<NodeId> spread(
-            List<Candidate> withSpace, Set<NodeId> lastChoices, int replicas, long seed) {
+            List<Candidate> withSpace,
+            Set<NodeId> lastChoices,
+            int replicas,
+            VolumeClasses classes,
+            long seed) {
         List<NodeId> chosen = new ArrayList<>(replicas);
         var spread = new Spread(List.of());
         while (chosen.size() < replicas) {
-            Candidate best = Objects.requireNonNull(best(withSpace, lastChoices, spread, seed));
+            Candidate best =
+                    Objects.requireNonNull(best(withSpace, lastChoices, spread, classes, seed));
             withSpace.remove(best);
             spread.add(best);
             chosen.add(best.node());
@@ -130,15 +148,26 @@ public final class Placement {
     }
 
     private static @Nullable Candidate best(
-            List<Candidate> nodes, Set<NodeId> lastChoices, Spread spread, long seed) {
+            List<Candidate> nodes,
+            Set<NodeId> lastChoices,
+            Spread spread,
+            VolumeClasses classes,
+            long seed) {
         Candidate best = null;
         int bestRank = Integer.MAX_VALUE;
         double bestKey = 0;
         for (Candidate node : nodes) {
-            int rank =
+            int risk =
                     (node.alive() ? 0 : 1 << 17)
                             | (lastChoices.contains(node.node()) ? 1 << 16 : 0)
                             | spread.crowding(node);
+            int rank =
+                    risk << 2
+                            | (classes.includes(node.diskClass()) ? 0 : 2)
+                            | (classes.main() == DiskClass.NONE
+                                            || classes.main() == node.diskClass()
+                                    ? 0
+                                    : 1);
             if (rank <= bestRank) {
                 double key = key(node, seed);
                 if (rank < bestRank || key > bestKey) {

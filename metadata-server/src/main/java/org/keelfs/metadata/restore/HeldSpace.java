@@ -1,5 +1,7 @@
 package org.keelfs.metadata.restore;
 
+import java.util.Comparator;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
@@ -7,11 +9,13 @@ import java.util.function.BooleanSupplier;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.namespace.VolumeRemovals;
 import org.keelfs.metadata.nodes.NodeTable;
+import org.keelfs.metadata.placement.Candidate;
 import org.keelfs.metadata.placement.PlaceableSpace;
 import org.keelfs.schema.QuotaAccount;
 import org.keelfs.schema.RemovedVolumeRow;
 import org.keelfs.schema.SnapshotRow;
 import org.keelfs.schema.Tables;
+import org.keelfs.schema.VolumeClasses;
 import org.keelfs.schema.VolumeRow;
 
 /**
@@ -75,14 +79,34 @@ public final class HeldSpace {
                 .orElse(1);
     }
 
-    Pressure pressure() {
+    /**
+     * The classes of the volume with the least free share, because free HDDs do not relieve full
+     * SSDs.
+     */
+    private VolumeClasses fullest() {
+        return context.log().read(Tables::volumes).stream()
+                .map(VolumeRow::classes)
+                .distinct()
+                .min(Comparator.comparingDouble(this::freeShare))
+                .orElse(VolumeClasses.NONE);
+    }
+
+    private List<Candidate> candidates(VolumeClasses classes) {
+        return nodes.placement().classified(context.clock().nanoTime()).stream()
+                .filter(node -> classes.includes(node.diskClass()))
+                .toList();
+    }
+
+    private double freeShare(VolumeClasses classes) {
         int replicas = replicas();
-        long nowNs = context.clock().nanoTime();
-        double free =
-                PlaceableSpace.freeShare(
-                        nodes.placement().candidates(nowNs),
-                        replicas,
-                        nodes.placement().placeableBytes(replicas, nowNs));
+        return PlaceableSpace.freeShare(
+                candidates(classes),
+                replicas,
+                nodes.placement().placeableBytes(replicas, classes, context.clock().nanoTime()));
+    }
+
+    Pressure pressure() {
+        double free = freeShare(fullest());
         if (free < FULL_SHARE || isMetadataFull.getAsBoolean()) {
             return Pressure.FULL;
         }
@@ -98,9 +122,7 @@ public final class HeldSpace {
         if (isMetadataFull.getAsBoolean()) {
             return true;
         }
-        long totalBytes =
-                PlaceableSpace.totalBytes(
-                        nodes.placement().candidates(context.clock().nanoTime()), replicas());
+        long totalBytes = PlaceableSpace.totalBytes(candidates(fullest()), replicas());
         return heldBytes() > WORTHWHILE_SHARE * totalBytes && countedNs - sinceNs > 0;
     }
 

@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.ChunkId;
+import org.keelfs.model.DiskClass;
 import org.keelfs.model.FileType;
 import org.keelfs.model.IdRanges;
 import org.keelfs.model.InodeId;
@@ -31,6 +32,7 @@ import org.keelfs.schema.NodeRow;
 import org.keelfs.schema.RemovalRow;
 import org.keelfs.schema.RevocationRow;
 import org.keelfs.schema.SessionRow;
+import org.keelfs.schema.VolumeClasses;
 import org.keelfs.schema.VolumeOwner;
 import org.keelfs.schema.VolumeRow;
 import org.keelfs.schema.proto.Rows;
@@ -390,6 +392,9 @@ final class RowMessages {
                 .setRoot(row.root().value())
                 .setResizing(row.resizing())
                 .setReplicasChosen(row.replicasChosen())
+                .setDiskClass(row.classes().main().field())
+                .setOverflowClass(row.classes().overflow().field())
+                .setSnapshotClass(row.classes().snapshots().field())
                 .build()
                 .toByteArray();
     }
@@ -405,7 +410,11 @@ final class RowMessages {
                 new InodeId(in.getRoot()),
                 in.hasOwner() ? owner(in.getOwner()) : null,
                 in.getResizing(),
-                in.getReplicasChosen());
+                in.getReplicasChosen(),
+                new VolumeClasses(
+                        DiskClass.parse(in.getDiskClass()),
+                        DiskClass.parse(in.getOverflowClass()),
+                        DiskClass.parse(in.getSnapshotClass())));
     }
 
     private static VolumeOwner owner(Rows.Owner in) {
@@ -449,6 +458,7 @@ final class RowMessages {
                 .setMaintainedUntilMs(row.maintainedUntilMs())
                 .setComparisonDue(row.comparison().due())
                 .setComparedMs(row.comparison().lastMs())
+                .setDiskClass(row.diskClass().field())
                 .build()
                 .toByteArray();
     }
@@ -472,7 +482,8 @@ final class RowMessages {
                 in.getHostname(),
                 in.getReplacement(),
                 in.getMaintainedUntilMs(),
-                new NodeRow.Comparison(in.getComparisonDue(), in.getComparedMs()));
+                new NodeRow.Comparison(in.getComparisonDue(), in.getComparedMs()),
+                DiskClass.parse(in.getDiskClass()));
     }
 
     private static Rows.Node.Replaced message(NodeRow.Replaced store) {

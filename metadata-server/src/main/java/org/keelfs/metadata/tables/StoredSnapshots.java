@@ -234,7 +234,8 @@ final class StoredSnapshots implements SnapshotTables {
         return held.bytes;
     }
 
-    private long spaceOf(InodeId file, int snapshot) {
+    @Override
+    public long spaceOf(InodeId file, int snapshot) {
         if (!(past.get(RowKey.ofInode(file), snapshot) instanceof byte[] value)) {
             return 0;
         }

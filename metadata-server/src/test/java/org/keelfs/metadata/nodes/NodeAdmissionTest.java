@@ -12,6 +12,7 @@ import org.junit.jupiter.api.Test;
 import org.keelfs.metadata.nodes.NodeAdmission.Answer;
 import org.keelfs.metadata.nodes.NodeAdmission.Known;
 import org.keelfs.metadata.nodes.NodeAdmission.LastStart;
+import org.keelfs.model.DiskClass;
 import org.keelfs.model.NodeId;
 import org.keelfs.register.NonVoting;
 import org.keelfs.schema.NodeRow;
@@ -48,7 +49,8 @@ class NodeAdmissionTest {
                 "m",
                 0,
                 0,
-                NodeRow.Comparison.NONE);
+                NodeRow.Comparison.NONE,
+                DiskClass.NONE);
     }
 
     private void know(NodeRow row, LastStart lastStart) {

@@ -1,6 +1,7 @@
 package org.keelfs.metadata.nodes;
 
 import java.util.List;
+import org.keelfs.model.DiskClass;
 import org.keelfs.model.NodeId;
 import org.keelfs.register.NonVoting;
 import org.keelfs.schema.NodeRow;
@@ -33,6 +34,7 @@ public final class NodeRows {
                 "",
                 0,
                 0,
-                NodeRow.Comparison.NONE);
+                NodeRow.Comparison.NONE,
+                DiskClass.NONE);
     }
 }

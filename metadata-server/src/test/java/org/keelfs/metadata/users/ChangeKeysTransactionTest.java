@@ -19,6 +19,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.metadata.restore.RestoreStep;
 import org.keelfs.metadata.tables.StoredTables;
+import org.keelfs.model.DiskClass;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.register.NonVoting;
@@ -143,7 +144,8 @@ final class ChangeKeysTransactionTest {
                         "",
                         0,
                         0,
-                        NodeRow.Comparison.NONE));
+                        NodeRow.Comparison.NONE,
+                        DiskClass.NONE));
         change(alice, create("diary", ""));
         change(alice, set(0, "alice", "bob"));
     }

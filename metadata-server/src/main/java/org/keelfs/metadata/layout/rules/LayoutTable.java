@@ -112,7 +112,7 @@ public final class LayoutTable<R extends ChunkRequest> {
          * Chooses the replica set. Throws {@link FsException} when there are too few nodes; EAGAIN
          * means that the caller should retry.
          */
-        ReplicaSet position(int replicas, long epoch);
+        ReplicaSet position(VolumeRow volume, long epoch);
 
         /**
          * Whether a majority of these nodes can store a copy of their chunk, for a write or a trim.
@@ -330,7 +330,7 @@ public final class LayoutTable<R extends ChunkRequest> {
 
     private Pending overlay(LayoutRules.Ask ask, PackedChunkRow packed, VolumeRow volume) {
         long epoch = epochs.getAsLong();
-        ReplicaSet replicas = placer.position(volume.replicas(), epoch);
+        ReplicaSet replicas = placer.position(volume, epoch);
         return new Pending(
                 new ChunkChange.OverPack(
                         positionOf(ask.want()), packed.id(), epoch, writer(null, ask), replicas),
@@ -487,7 +487,7 @@ public final class LayoutTable<R extends ChunkRequest> {
             throw new FsException(Errno.EINVAL, "a new chunk needs a wrapped key and an index");
         }
         long epoch = epochs.getAsLong();
-        ReplicaSet replicas = placer.position(volume.replicas(), epoch);
+        ReplicaSet replicas = placer.position(volume, epoch);
         return new Pending(
                 new ChunkChange.Create(
                         want.inode(), want.index(), epoch, writer, want.wrappedKey(), replicas),

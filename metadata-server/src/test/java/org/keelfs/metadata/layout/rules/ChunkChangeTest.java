@@ -15,6 +15,7 @@ import org.keelfs.metadata.namespace.RootDirectory;
 import org.keelfs.metadata.tables.StoredTables;
 import org.keelfs.model.Caller;
 import org.keelfs.model.ChunkId;
+import org.keelfs.model.DiskClass;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
@@ -105,7 +106,8 @@ class ChunkChangeTest {
                             "",
                             0,
                             0,
-                            NodeRow.Comparison.NONE));
+                            NodeRow.Comparison.NONE,
+                            DiskClass.NONE));
         }
         ChunkId chunk = putChunk(file("f"), 0, NO_WRITER);
         tables.putChunk(tables.chunk(chunk).withReplicas(set(3, 4, 5)));
