@@ -124,7 +124,7 @@ public final class StatusCommand implements Callable<Integer> {
             problems.forEach(System.out::println);
             printSummedUp(health);
         } else {
-            nodes(status).print();
+            nodes(status, status.getClassesCount() > 0).print();
         }
         if (status.getClassesCount() > 0) {
             classes(status).print();
@@ -174,7 +174,10 @@ public final class StatusCommand implements Callable<Integer> {
                         .limit(NODES_SHOWN_MAX)
                         .toList();
         if (!notable.isEmpty()) {
-            nodes(StatusReply.newBuilder().addAllNodes(notable).build()).print();
+            nodes(
+                            StatusReply.newBuilder().addAllNodes(notable).build(),
+                            health.status().getClassesCount() > 0)
+                    .print();
         }
         List<NodeStatus> up = all.stream().filter(node -> node.getState() == NodeState.UP).toList();
         List<NodeStatus> disks = SpaceReport.onePerFileSystem(up);
@@ -235,14 +238,19 @@ public final class StatusCommand implements Callable<Integer> {
         return table;
     }
 
-    /** The table of the storage nodes. It has a column for the class only if a node has one. */
+    /** The table of the storage nodes. */
     static Table nodes(StatusReply status) {
+        return nodes(
+                status,
+                status.getNodesList().stream().anyMatch(node -> !node.getDiskClass().isEmpty()));
+    }
+
+    private static Table nodes(StatusReply status, boolean hasClasses) {
         var table =
                 new Table()
                         .left("ID", "NODE", "ADDRESS", "RACK", "STATE")
                         .right("FREE", "TOTAL", "CHUNKS", "THROUGHPUT");
-        boolean hasClasses =
-                status.getNodesList().stream().anyMatch(node -> !node.getDiskClass().isEmpty());
+
         if (hasClasses) {
             var _ = table.left("CLASS");
         }

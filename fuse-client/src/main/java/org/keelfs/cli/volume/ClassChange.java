@@ -58,6 +58,11 @@ final class ClassChange {
         return main != null || overflow != null || snapshots != null;
     }
 
+    /** Whether existing chunks may have to move. */
+    boolean movesData() {
+        return main != null || snapshots != null;
+    }
+
     void addTo(VolumeSetRequest.Builder request) {
         if (main != null) {
             request.setDiskClass(main.toString());

@@ -82,7 +82,7 @@ final class VolumeSet implements Callable<Integer> {
                             .setOldReplicas(volume.getReplicas())
                             .setForce(force);
             classes.addTo(request);
-            if (classes.dryRun || (classes.isGiven() && !force)) {
+            if (classes.dryRun || (classes.movesData() && !force)) {
                 ClassChange.preview(server, request.build());
             }
             if (classes.dryRun) {
@@ -101,7 +101,7 @@ final class VolumeSet implements Callable<Integer> {
             if (!noWait && replicas != null) {
                 awaitReplicas(server, count);
             }
-            if (!noWait && classes.isGiven()) {
+            if (!noWait && classes.movesData()) {
                 ClassChange.follow(server, name);
             }
         }

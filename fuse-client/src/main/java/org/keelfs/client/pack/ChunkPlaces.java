@@ -26,12 +26,12 @@ public record ChunkPlaces(
     static ChunkPlaces of(List<Replica> replicas, @Nullable PackRow pack, List<Replica> fragments) {
         Map<String, String> classes = new TreeMap<>();
         Stream.concat(replicas.stream(), fragments.stream())
-                .filter(node -> node.getDiskClass() != 0)
+                .filter(node -> node.getDiskClassValue() != 0)
                 .forEach(
                         node ->
                                 classes.put(
                                         node.getName(),
-                                        DiskClass.of(node.getDiskClass()).toString()));
+                                        DiskClass.of(node.getDiskClassValue()).toString()));
         return new ChunkPlaces(
                 replicas.stream().map(Replica::getName).toList(),
                 pack,

@@ -33,7 +33,7 @@ final class NodeDistances {
             return address.equals(replica.getHost())
                     && hostname == replica.getHostnameHash()
                     && rack == replica.getRackHash()
-                    && diskClass == replica.getDiskClass();
+                    && diskClass == replica.getDiskClassValue();
         }
     }
 
@@ -55,7 +55,7 @@ final class NodeDistances {
                             replica.getRackHash(),
                             client.hosts(replica),
                             ClientLocation.isLoopback(address),
-                            replica.getDiskClass()));
+                            replica.getDiskClassValue()));
             if (client.rack().isEmpty()) {
                 findOwnRacks(replica.getName());
             }

@@ -153,4 +153,19 @@ class ReadSourcesTest {
         sources.onSettled(far.getFirst(), mib(0), VALUES, nowNs);
         assertEquals(far, List.of(first(far, 0), first(far, 1)));
     }
+
+    @Test
+    void anHddComesLastWithinTheRackButBeforeOtherRacks() {
+        List<NodeId> nodes = List.of(new NodeId(1), new NodeId(2), new NodeId(3), new NodeId(4));
+        List<Distance> distances =
+                List.of(Distance.HOST, Distance.RACK, Distance.OTHER, Distance.OTHER);
+        var mixed =
+                new ReadSources(
+                        node -> distances.get(node.value() - 1),
+                        node -> node.value() % 2 == 1,
+                        CONFIG);
+        assertEquals(
+                List.of(2, 1, 4, 3),
+                mixed.order(nodes, 0, _ -> false, 0).stream().map(NodeId::value).toList());
+    }
 }

@@ -43,12 +43,12 @@ final class PlacementModelTest {
 
     @Test
     void noChunkLeavesItsClassWhileNodesAreAddedAndLost() {
-        var model = new PlacementModel(96, 3, VolumeClasses.of(DiskClass.SSD));
-        assertTrue(model.write(0.16).size() >= 10_000);
-        model.grow(24);
-        assertTrue(model.usedOn(97) > 900, "a new SSD gets its share");
+        var model = new PlacementModel(120, 3, VolumeClasses.of(DiskClass.SSD));
+        assertTrue(model.write(0.125).size() >= 10_000);
+        model.grow(40);
+        assertTrue(model.usedOn(121) > 650, "a new SSD gets its share");
         model.replace(8);
         assertEquals(0, model.misplaced());
-        assertTrue(model.setCount() <= 1_500, model::toString);
+        assertTrue(model.setCount() <= 2_000, model::toString);
     }
 }

@@ -95,6 +95,7 @@ final class DiskClassScenesTest {
         }
         var shell = MountShell.on(run, 1);
         writeFiles(shell, 0, 60);
+        VirtualTime.sleep(2 * S);
         ServerHost added = run.cluster().addNode();
         added.start();
         new ClusterWatch(run).await("seven nodes", status -> status.getNodesCount() == 7);
@@ -116,6 +117,7 @@ final class DiskClassScenesTest {
         for (int i = 1; i <= 6; i++) {
             node(run, i).host().disk().setFreeBytes(VirtualDisk.PLENTY_BYTES / 2);
         }
+        VirtualTime.sleep(2 * S);
         ServerHost added = run.cluster().addNode();
         added.start();
         new ClusterWatch(run).await("seven nodes", status -> status.getNodesCount() == 7);
@@ -156,9 +158,16 @@ final class DiskClassScenesTest {
         SimulatedCluster cluster = run.cluster();
         var watch = new ClusterWatch(run);
         var shell = MountShell.on(run, 1);
+        // Nodes of one size count as one shared file system here.
+        for (int i = 4; i <= 6; i++) {
+            node(run, i).host().disk().setTotalBytes(8 * VirtualDisk.PLENTY_BYTES);
+            node(run, i).host().disk().setFreeBytes(4 * VirtualDisk.PLENTY_BYTES);
+        }
+        VirtualTime.sleep(2 * S);
         long ofAll = shell.freeBytes();
         cluster.require("volume set main --class ssd");
-        assertEquals(ofAll / 2.0, shell.freeBytes(), GIB);
+        VirtualTime.sleep(2 * S);
+        assertEquals(ofAll / 5.0, shell.freeBytes(), GIB);
         writeFiles(shell, 0, 5);
         VirtualDisk disk = node(run, 3).host().disk();
         try (var _ =
@@ -181,7 +190,8 @@ final class DiskClassScenesTest {
             assertFalse(cluster.keelfs("status").output().contains("of all space"));
 
             cluster.require("volume set main --overflow hdd");
-            assertTrue(shell.freeBytes() >= ofAll / 2 - GIB);
+            VirtualTime.sleep(2 * S);
+            assertEquals(ofAll, shell.freeBytes(), GIB);
             writeFiles(shell, 5, 15);
             awaitStored(run, 35, 10);
             assertEquals("", cluster.status().getUnwritable());

@@ -89,7 +89,7 @@ public final class Healer {
 
     private Set<NodeId> leaving = Set.of();
     private Set<NodeId> living = Set.of();
-    private Set<NodeId> targets = Set.of();
+    private Map<NodeId, DiskClass> targets = Map.of();
     private HealingRound round = new HealingRound();
     private long dueNs;
     private long reviewNs;
@@ -288,6 +288,7 @@ public final class Healer {
         packs.tick(nowNs);
         moving.resize(living.size(), bytesPerSecond);
         beginResizes(nowNs);
+        beginClassMoves(nowNs);
         beginLargeMoves(false, nowNs);
         if (bytesPerSecond == 0 || nowNs - dueNs < 0) {
             return;
@@ -324,6 +325,7 @@ public final class Healer {
             long nowNs = clock.nanoTime();
             if (moving.wantsBatch()) {
                 beginResizes(nowNs);
+                beginClassMoves(nowNs);
             }
             beginLargeMoves(true, nowNs);
             if (round.isWalked() && moving.wantsBatch() && moving.hasSmallPlace(false)) {
@@ -349,9 +351,10 @@ public final class Healer {
 
     private void lookAtNodes(long nowNs) {
         Set<NodeId> nowLiving = nodes.living(nowNs);
-        Set<NodeId> nowTargets = nodes.placement().targets(nowNs);
-        // A node that has free space again makes moves possible, just as a new node does.
-        boolean hasNewTarget = !targets.containsAll(nowTargets);
+        Map<NodeId, DiskClass> nowTargets = nodes.placement().targets(nowNs);
+        // A node that has free space again, or a new class, makes moves possible, as a new node
+        // does.
+        boolean hasNewTarget = !targets.entrySet().containsAll(nowTargets.entrySet());
         targets = nowTargets;
         if (hasNewTarget || !nowLiving.equals(living)) {
             if (nowLiving.equals(living)) {
@@ -466,12 +469,12 @@ public final class Healer {
     }
 
     /**
-     * Starts changes of the replica count and of the disk class, unless chunks that lack a replica
-     * are waiting, which have priority.
+     * Starts changes of the replica count, unless chunks that lack a replica are waiting, which
+     * have priority.
      */
     private void beginResizes(long nowNs) {
         if (bytesPerSecond == 0
-                || !(resizes.hasNext() || classMoves.hasNext())
+                || !resizes.hasNext()
                 || (round.first() instanceof HealingRound.PendingMove wish
                         && wish.urgency() < MoveChooser.RACK)) {
             return;
@@ -482,6 +485,17 @@ public final class Healer {
                 tried++) {
             boolean _ = resize(resizes.next(), chooser, true, nowNs);
         }
+    }
+
+    /** Starts moves to another disk class, unless moves that make chunks safer are waiting. */
+    private void beginClassMoves(long nowNs) {
+        if (bytesPerSecond == 0
+                || !classMoves.hasNext()
+                || (round.first() instanceof HealingRound.PendingMove wish
+                        && wish.urgency() < MoveChooser.FILL)) {
+            return;
+        }
+        MoveChooser chooser = chooser(nowNs);
         for (int tried = 0;
                 tried < TRIES && classMoves.hasNext() && moving.hasSmallPlace(true);
                 tried++) {

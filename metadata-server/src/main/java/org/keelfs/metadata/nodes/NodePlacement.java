@@ -58,12 +58,11 @@ public final class NodePlacement {
                 : nodes.stream().map(node -> node.withClass(DiskClass.NONE)).toList();
     }
 
-    /** The {@link #candidates} that are alive and have free space. */
-    public Set<NodeId> targets(long nowNs) {
+    /** The {@link #candidates} that are alive and have free space, with their classes. */
+    public Map<NodeId, DiskClass> targets(long nowNs) {
         return candidates(nowNs).stream()
                 .filter(node -> node.alive() && node.hasCapacity())
-                .map(Candidate::node)
-                .collect(Collectors.toUnmodifiableSet());
+                .collect(Collectors.toUnmodifiableMap(Candidate::node, Candidate::diskClass));
     }
 
     /**

@@ -555,7 +555,7 @@ public final class NodeTable {
                     .setHost(node.row.host())
                     .setPort(isRevoked(node) ? 0 : node.row.port());
             replica.setRemoved(node.row.gone())
-                    .setDiskClass(placement.effectiveClass(node.row).ordinal());
+                    .setDiskClassValue(placement.effectiveClass(node.row).ordinal());
             replica.setRackHash(NameHash.of(node.row.rack()))
                     .setHostnameHash(NameHash.of(node.row.hostname()));
         }

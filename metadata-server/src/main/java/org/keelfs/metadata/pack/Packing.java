@@ -8,6 +8,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiFunction;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -160,17 +161,23 @@ public final class Packing {
      * gets a slower class, because it may be below two rules, which would move it back and forth.
      */
     private CompletableFuture<PackGrant> reclassify(ChunkPosition at, long pack, DiskClass wanted) {
+        Predicate<Tables> isDue =
+                tables ->
+                        wanted != DiskClass.NONE
+                                && at.index() >= 0
+                                && Packs.at(tables, at.inode(), at.index()) == pack
+                                && tables.packs().pack(pack) instanceof PackRow row
+                                && (row.references() == 1
+                                        ? wanted != row.diskClass()
+                                        : wanted.compareTo(row.diskClass()) > 0);
+        if (!log.read(isDue::test)) {
+            return CompletableFuture.completedFuture(PackGrant.getDefaultInstance());
+        }
         return log.submitSynced(
                 tables -> {
-                    if (at.index() >= 0
-                            && Packs.at(tables, at.inode(), at.index()) == pack
-                            && tables.packs().pack(pack) instanceof PackRow row
-                            && row.diskClass() != wanted
-                            && (row.references() == 1 || wanted.compareTo(row.diskClass()) > 0)) {
+                    if (isDue.test(tables) && tables.packs().pack(pack) instanceof PackRow row) {
                         tables.packs().putPack(row.withClass(wanted));
-                        if (wanted != DiskClass.NONE) {
-                            tables.putCounter(Counter.DISK_CLASSES, 1);
-                        }
+                        tables.putCounter(Counter.DISK_CLASSES, 1);
                     }
                     return PackGrant.getDefaultInstance();
                 });

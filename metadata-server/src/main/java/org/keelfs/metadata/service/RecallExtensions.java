@@ -8,6 +8,7 @@ import org.keelfs.metadata.lease.table.LeaseTable;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.metadata.session.Sessions.Session;
+import org.keelfs.model.DiskClass;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.NodeId;
 import org.keelfs.schema.ChunkMapEntry;
@@ -103,6 +104,12 @@ public final class RecallExtensions {
                 takesWrites.getOrDefault(false, List.of()).stream().anyMatch(nodes::isFull);
         if (usable.size() < (anyFull ? replicas : replicas / 2 + 1)) {
             return true;
+        }
+        if (tables.volume(file.volume()) instanceof VolumeRow volume
+                && volume.classes().main() != DiskClass.NONE
+                && nodes.placement().placeableBytes(volume.replicas(), volume.classes(), nowNs)
+                        == 0) {
+            return true; // The free space of other classes takes no new chunk of this volume.
         }
         if (2 * missing < replicas) {
             return false;

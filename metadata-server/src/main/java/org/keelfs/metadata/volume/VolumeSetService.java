@@ -99,10 +99,15 @@ public record VolumeSetService(
         if (setsClass) {
             MetadataFormat.requireDiskClasses(tables);
         }
-        if (setsClass || next.replicas() > volume.replicas()) {
-            nodes.placement()
-                    .requireClasses(next.classes(), next.replicas(), context.clock().nanoTime());
-        }
+        // A class that has lost nodes must not stand in the way of an overflow class.
+        VolumeClasses checked =
+                next.replicas() > volume.replicas()
+                        ? next.classes()
+                        : new VolumeClasses(
+                                DiskClass.parse(request.getDiskClass()),
+                                DiskClass.parse(request.getOverflowClass()),
+                                DiskClass.parse(request.getSnapshotClass()));
+        nodes.placement().requireClasses(checked, next.replicas(), context.clock().nanoTime());
         return next.replicas() == volume.replicas() ? next : next.resized();
     }
 
