@@ -85,7 +85,7 @@ public record ClassReport(
                 if (status.getClassesCount() > 1 && own.hasLessFree(percent)) {
                     all.add(
                             new Concern(
-                                    "space:%d:%s".formatted(100 - percent, name),
+                                    "class:%s:%d".formatted(name, 100 - percent),
                                     "less than %d %% of class %s is free: add nodes of this class, or delete or move files"
                                             .formatted(percent, name),
                                     Duration.ZERO));

@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
+import org.keelfs.wire.proto.VolumesProto.ClassStatus;
 
 /**
  * Condenses the cluster's problems for display, so that one root cause does not appear as many
@@ -56,6 +57,12 @@ final class ProblemLines {
     static List<String> of(ClusterHealth health) {
         var all = new ProblemLines(health.concerns());
         all.joinSpace(health);
+        for (ClassStatus each : health.status().getClassesList()) {
+            List<Concern> levels = all.find("class:" + ClassReport.name(each.getName()) + ":");
+            if (!levels.isEmpty()) {
+                all.join(levels, levels.getLast().text(), List.of());
+            }
+        }
         if (all.find("replicas").stream()
                 .anyMatch(line -> line.text().endsWith("healing is paused"))) {
             all.join(

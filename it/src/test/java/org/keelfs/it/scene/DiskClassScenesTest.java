@@ -22,6 +22,7 @@ import org.keelfs.it.system.cluster.SimulatedCluster.Finished;
 import org.keelfs.it.system.host.VirtualDisk;
 import org.keelfs.it.system.host.VirtualTime;
 import org.keelfs.it.system.kernel.FailedCall;
+import org.keelfs.it.system.workload.Administrator;
 import org.keelfs.report.ClusterHealth;
 import org.keelfs.wire.proto.MetadataProto.NodeStatus;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
@@ -312,6 +313,19 @@ final class DiskClassScenesTest {
         awaitStored(run, 6, 6);
         assertArrayEquals(cold, MountShell.on(run, 2).read("older"));
         assertArrayEquals(cold, MountShell.on(run, 2).read("cold"));
+    }
+
+    /** The run ends with a restore of the backup, all of whose replicas have moved since. */
+    @Scene(HOSTS)
+    void aBackupFromBeforeAChangeIsRestored(Simulation run) {
+        run.cluster().require("volume set main --class ssd --snapshot-class hdd");
+        writeFiles(MountShell.on(run, 1), 0, 10);
+        run.applications().allow(100);
+        assertTrue(run.applications().awaitBudget(0, 120 * S));
+        run.administrator().run(Administrator.Task.BACKUP);
+        assertTrue(run.administrator().hasBackup());
+        run.cluster().require("volume set main --class hdd");
+        new ClusterWatch(run).await("empty SSDs", status -> stored(status, "ssd") == 0);
     }
 
     @Scene(QUIET)
