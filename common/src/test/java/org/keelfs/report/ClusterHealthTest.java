@@ -189,6 +189,19 @@ final class ClusterHealthTest {
     }
 
     @Test
+    void anHddIsNotSlowBesideSsds() {
+        var node = NodeStatus.newBuilder().setAlive(true);
+        for (int i = 1; i <= 4; i++) {
+            status.addNodes(
+                    node.setNode(i)
+                            .setName("n" + i)
+                            .setDiskClass(i == 3 ? "hdd" : "ssd")
+                            .setSyncP99Us(i == 3 ? 90_000 : 8_000));
+        }
+        assertEquals(List.of(), health().attention());
+    }
+
+    @Test
     void findsTheNodeWhoseDiskIsSlowerThanTheOthers() {
         var node = NodeStatus.newBuilder().setName("n").setAlive(true);
         for (int i = 1; i <= 4; i++) {

@@ -519,11 +519,12 @@ public final class Healer {
             return true;
         }
         var reseal = Reseal.move(row.replicas(), move.out(), move.target());
+        // With the few slots of rebalancing, the nodes of the class would often be idle.
         follow(
                 chunk,
                 copy(row, reseal, small),
                 small,
-                true,
+                false,
                 (bytes, failure) -> {
                     if (failure != null) {
                         classMoves.onFailed(chunk);
