@@ -227,7 +227,6 @@ public record ConfigFiles(InstallPaths paths) {
     /**
      * Configures a storage node.
      *
-     * @param number the node's number on this host, from 1
      * @param name the name in its certificate, which also names the certificate's file
      * @param host the address at which others reach this host
      * @param rack the node's rack, or empty for the default
