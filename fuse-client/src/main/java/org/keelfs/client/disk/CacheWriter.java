@@ -180,7 +180,7 @@ final class CacheWriter {
     void settle() {
         if (!isSilent()) {
             var _ = submit(CacheWriter::recount);
- briefly(this::tick);
+            briefly(this::tick);
         }
     }
 
