@@ -200,7 +200,9 @@ public final class CacheCommand {
         private static Shown of(CacheWalk walk) throws IOException {
             CacheStatus cache = walk.status();
             boolean counts =
-                    !walk.isWholeMount() && (cache.problem().isEmpty() || cache.usedBytes() > 0);
+                    !walk.isWholeMount()
+                            && (cache.problem().isEmpty()
+                                    || cache.usedBytes() + cache.hitBytes() > 0);
             return new Shown(
                     walk.mountPoint().toString(),
                     cache,
@@ -222,12 +224,14 @@ public final class CacheCommand {
             long read = cache.hitBytes() + cache.missedBytes();
             System.out.println(
                     Printable.of("cache of %s in %s".formatted(shown.mount, cache.directory())));
-            line(
-                    "used",
-                    "%s of %s, %s pinned",
-                    Units.bytes(cache.usedBytes()),
-                    Units.bytes(cache.capacityBytes()),
-                    Units.bytes(cache.pinnedBytes()));
+            if (cache.usedBytes() + cache.capacityBytes() > 0) {
+                line(
+                        "used",
+                        "%s of %s, %s pinned",
+                        Units.bytes(cache.usedBytes()),
+                        Units.bytes(cache.capacityBytes()),
+                        Units.bytes(cache.pinnedBytes()));
+            }
             line(
                     "hits",
                     "%s of %s read (%d %%)",

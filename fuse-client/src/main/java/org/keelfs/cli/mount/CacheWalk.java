@@ -10,6 +10,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.SimpleFileVisitor;
 import java.nio.file.attribute.BasicFileAttributes;
+import java.time.Duration;
 import java.util.List;
 import java.util.TreeSet;
 import java.util.concurrent.ExecutorService;
@@ -17,12 +18,12 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.BiConsumer;
 import java.util.function.ObjLongConsumer;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.Poll;
 import org.keelfs.base.Printable;
 import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.output.CliException;
@@ -41,6 +42,7 @@ import org.keelfs.fuse.kernel.MountQuestions;
  */
 final class CacheWalk {
     private static final int WORKERS = 8;
+    private static final Duration PATIENCE = Duration.ofSeconds(30);
 
     /** A request that fetches holds the file's lease, so it is short. */
     private static final int FETCH_BYTES = 2 << 20;
@@ -190,8 +192,8 @@ final class CacheWalk {
 
         private void pace() {
             if (rate != 0) {
-                LockSupport.parkNanos(
-                        startNs + (long) (sum.get().dataBytes() * 1e9 / rate) - System.nanoTime());
+                long dueNs = startNs + (long) (sum.get().dataBytes() * 1e9 / rate);
+                Poll.pause(Duration.ofNanos(Math.max(0, dueNs - System.nanoTime())));
             }
         }
 
@@ -233,12 +235,25 @@ final class CacheWalk {
         }
     }
 
+    /** The mount waits only briefly for its disk, so a request to a slow one is repeated. */
     private CacheRequest.Reply ask(Path file, String request) {
-        CacheRequest.Reply reply;
+        long untilNs = System.nanoTime() + PATIENCE.toNanos();
+        CacheRequest.Reply reply = askOnce(file, request);
+        while (reply.problem().equals(CacheRequest.SILENT) && System.nanoTime() - untilNs < 0) {
+            Poll.pause(Poll.INTERVAL);
+            reply = askOnce(file, request);
+        }
+        if (!reply.problem().isEmpty()) {
+            throw new CliException(
+                    ExitCode.FAILURE,
+                    "the disk cache of %s: %s".formatted(mountPoint, reply.problem()));
+        }
+        return reply;
+    }
+
+    private CacheRequest.Reply askOnce(Path file, String request) {
         try {
-            reply =
-                    json.readValue(
-                            MountQuestions.askAbout(file, request), CacheRequest.Reply.class);
+            return json.readValue(MountQuestions.askAbout(file, request), CacheRequest.Reply.class);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         } catch (FsException e) {
@@ -248,12 +263,6 @@ final class CacheWalk {
                             "only root and the owner of the mount may pin files or empty the cache, and not from a container")
                     : e;
         }
-        if (!reply.problem().isEmpty()) {
-            throw new CliException(
-                    ExitCode.FAILURE,
-                    "the disk cache of %s: %s".formatted(mountPoint, reply.problem()));
-        }
-        return reply;
     }
 
     private void visit(ObjLongConsumer<Path> onFile, BiConsumer<Path, @Nullable String> onFailed)

@@ -2,6 +2,7 @@ package org.keelfs.client.data;
 
 import java.io.IOException;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import org.keelfs.client.data.RunSplitter.ChunkRun;
 import org.keelfs.client.disk.CacheCount;
 import org.keelfs.client.disk.CacheKey;
@@ -10,6 +11,7 @@ import org.keelfs.client.disk.CachedChunks;
 import org.keelfs.client.disk.DiskCache;
 import org.keelfs.client.quorum.ChunkIo;
 import org.keelfs.client.quorum.OpenChunk;
+import org.keelfs.client.quorum.ReadValues;
 import org.keelfs.client.quorum.RepackedException;
 import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.InodeId;
@@ -76,7 +78,9 @@ public final class CacheControl {
         if (opened.chunk() instanceof OpenChunk chunk) {
             count =
                     disk.apply(
-                            request, CachedChunks.keyOf(chunk), () -> count(chunk, run, fetches));
+                            request,
+                            CachedChunks.keysOf(chunk),
+                            () -> parts.cached().count(chunk, run, fetches, this::await));
         }
         long pack = opened.pack();
         return pack == 0
@@ -84,7 +88,7 @@ public final class CacheControl {
                 : count.plus(
                         disk.apply(
                                 request,
-                                new CacheKey(true, pack),
+                                List.of(new CacheKey(true, pack)),
                                 () ->
                                         parts.packs()
                                                 .count(
@@ -95,24 +99,7 @@ public final class CacheControl {
                                                         fetches)));
     }
 
-    private CacheCount count(OpenChunk chunk, SectorRun run, boolean fetches) throws IOException {
-        CacheCount count = CacheCount.NONE;
-        for (ChunkRun piece :
-                parts.splitter().split(run.first(), run.end(), RunSplitter.RUN_SECTORS_MAX)) {
-            count =
-                    count.plus(
-                            parts.cached()
-                                    .count(
-                                            chunk,
-                                            piece.run(),
-                                            fetches,
-                                            read ->
-                                                    parts.waits()
-                                                            .await(
-                                                                    read,
-                                                                    parts.deadlines().next(),
-                                                                    "read of " + chunk.id())));
-        }
-        return count;
+    private ReadValues await(CompletableFuture<ReadValues> read) {
+        return parts.waits().await(read, parts.deadlines().next(), "read for the disk cache");
     }
 }

@@ -20,10 +20,12 @@ import java.util.Comparator;
 import java.util.Deque;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicLongArray;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.BoundedMap;
 
 /**
  * The files of a disk cache: which of them exist, how much space they take, and which must go. The
@@ -50,12 +52,21 @@ final class CacheDirectory {
     /** A file that was not used for so long gives way to any new one. */
     private static final long UNUSED_MS = Duration.ofDays(1).toMillis();
 
+    /** The time of a file's last use is this precise. */
+    static final long TOUCH_MS = 10_000;
+
+    /** Stands for the first sector of a change that a user has asked for. */
+    static final int ASKED_FOR = -1;
+
+    /** When a read that begins at this sector has last missed, and the time before, or 0. */
+    private record Misses(int sector, long lastMs, long earlierMs) {}
+
     private static final int FILTER_BITS = 1 << 24;
 
     private record Listed(CacheKey key, long space, long usedMs, boolean isPinned) {}
 
     /** Changes a file. */
-    interface Change {
+    interface FileChange {
         void apply(CacheFile file) throws IOException;
     }
 
@@ -74,6 +85,10 @@ final class CacheDirectory {
     private final AtomicLongArray filter = new AtomicLongArray(FILTER_BITS / Long.SIZE);
 
     private final Deque<Listed> oldest = new ArrayDeque<>();
+
+    /** Chunks that were not admitted. */
+    private final Map<CacheKey, Misses> refused = BoundedMap.fifo(20_000);
+
     private boolean isLocked;
     private int hand;
     private volatile int scanned;
@@ -182,10 +197,11 @@ final class CacheDirectory {
     /**
      * Makes room for a change that adds up to this many bytes to a file, and applies it.
      *
-     * @param isAskedFor whether a user wants the file, so that it is admitted to a full cache
+     * @param sector where the read began that has missed, or {@link #ASKED_FOR}, which a full cache
+     *     always admits
      * @return false if there is no room
      */
-    boolean change(CacheKey key, long bytes, boolean isAskedFor, Change change) throws IOException {
+    boolean change(CacheKey key, long bytes, int sector, FileChange change) throws IOException {
         Listed before = stat(key);
         long needed = before == null ? bytes + CacheFile.OVERHEAD_BYTES : bytes;
         long capacity = capacityBytes();
@@ -193,7 +209,8 @@ final class CacheDirectory {
             return false;
         }
         if (usedBytes() + needed > capacity) {
-            if (!((before != null || isAskedFor || admits(key)) && shrinkTo(capacity - needed))) {
+            if (!((before != null || sector == ASKED_FOR || admits(key, sector))
+                    && shrinkTo(capacity - needed))) {
                 return false;
             }
             before = stat(key);
@@ -215,10 +232,16 @@ final class CacheDirectory {
         return true;
     }
 
-    private boolean admits(CacheKey key) throws IOException {
+    private boolean admits(CacheKey key, int sector) throws IOException {
         long nowMs = System.currentTimeMillis();
+        Misses before = refused.getOrDefault(key, new Misses(sector, 0, 0));
+        boolean isAgain = before.sector == sector;
+        if (isAgain) {
+            refused.put(key, new Misses(sector, nowMs, before.lastMs));
+        }
+        long deadBeforeMs = Math.max(nowMs - UNUSED_MS, isAgain ? before.earlierMs - TOUCH_MS : 0);
         return key.hash(nowMs / TURN_MS, ADMITS_ONE_IN) == 0
-                || (victim() instanceof Listed file && nowMs - file.usedMs > UNUSED_MS);
+                || (victim() instanceof Listed file && file.usedMs < deadBeforeMs);
     }
 
     /**
@@ -255,7 +278,7 @@ final class CacheDirectory {
      * Keeps the file from eviction, and creates it if need be. Returns false if there is no room.
      */
     boolean pin(CacheKey key) throws IOException {
-        if (!(change(key, 0, true, _ -> {}) && stat(key) instanceof Listed file)) {
+        if (!(change(key, 0, ASKED_FOR, _ -> {}) && stat(key) instanceof Listed file)) {
             return false;
         }
         if (file.isPinned || !mayPin(file.space)) {

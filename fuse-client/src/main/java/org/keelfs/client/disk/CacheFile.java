@@ -8,7 +8,6 @@ import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.Arrays;
-import java.util.BitSet;
 import java.util.List;
 import org.keelfs.model.Payload;
 import org.keelfs.model.SectorRun;
@@ -17,8 +16,8 @@ import org.keelfs.register.SectorHash;
 import org.keelfs.register.StampRun;
 
 /**
- * The cached sectors of one chunk. Sectors are appended in the order of their arrival, and the file
- * is never synced. Whatever is missing reads as zeros. Confined to one thread.
+ * The cached sectors of one chunk. Sectors get slots in the order of their first arrival, and the
+ * file is never synced. Whatever is missing reads as zeros. Confined to one thread.
  *
  * <pre>
  * offset    size
@@ -37,7 +36,9 @@ final class CacheFile implements Closeable {
     private static final int TABLE_AT = 3_072;
     private static final int SLOTS_AT = 69_632;
 
-    /** A file that would get more slots is emptied, because half of them are outdated. */
+    /**
+     * A file that would get more slots is emptied, because half of them were given up as damaged.
+     */
     private static final int SLOTS_MAX = 2 * (SLOTS_AT - TABLE_AT) / Integer.BYTES;
 
     private static final int SLOT_MASK = 0xffff;
@@ -116,8 +117,12 @@ final class CacheFile implements Closeable {
         return Arrays.stream(entries).anyMatch(entry -> (entry & SLOT_MASK) > slots);
     }
 
-    /** Reads the slot of each entry to its place in the target. */
+    /** Reads the slot of each entry that is not 0 to its place in the target. */
     void readSlots(int[] entries, ByteBuffer target) throws IOException {
+        transfer(entries, target, false);
+    }
+
+    private void transfer(int[] entries, ByteBuffer sectors, boolean writes) throws IOException {
         for (int first = 0, end; first < entries.length; first = end) {
             int slot = entries[first] & SLOT_MASK;
             end = first + 1;
@@ -126,11 +131,11 @@ final class CacheFile implements Closeable {
                     && (entries[end] & SLOT_MASK) == slot + end - first) {
                 end++;
             }
-            if (slot != 0) {
-                var _ =
-                        read(
-                                target.slice(first * SLOT_BYTES, (end - first) * SLOT_BYTES),
-                                slotAt(slot));
+            ByteBuffer part = sectors.slice(first * SLOT_BYTES, (end - first) * SLOT_BYTES);
+            if (slot != 0 && writes) {
+                write(part, slotAt(slot));
+            } else if (slot != 0) {
+                var _ = read(part, slotAt(slot));
             }
         }
     }
@@ -154,26 +159,21 @@ final class CacheFile implements Closeable {
             slots = 0;
             Arrays.fill(entries, 0);
         }
-        var added = new BitSet();
+        var added = new int[runs.stream().mapToInt(stamp -> stamp.run().count()).sum()];
         int at = 0;
-        int slot = slots;
         for (StampRun stamp : runs) {
             int hash = hash(stamp.timestamp());
             for (int i = stamp.run().first() - span.first();
                     i < stamp.run().end() - span.first();
                     i++, at++) {
                 if (!matches(entries[i], hash)) {
-                    entries[i] = hash | ++slot;
-                    added.set(at);
+                    int slot = entries[i] & SLOT_MASK;
+                    entries[i] = hash | (slot == 0 ? ++slots : slot);
+                    added[at] = entries[i];
                 }
             }
         }
-        for (int first = added.nextSetBit(0); first >= 0; ) {
-            int end = added.nextClearBit(first);
-            write(sectors.slice(first * SLOT_BYTES, (end - first) * SLOT_BYTES), slotAt(slots + 1));
-            slots += end - first;
-            first = added.nextSetBit(end);
-        }
+        transfer(added, sectors, true);
         putEntries(span, entries);
     }
 

@@ -22,6 +22,9 @@ public record CacheRequest(Verb verb, long offset, int length, boolean isPrivile
 
     public static final int PARTS = CacheDirectory.BUCKETS;
 
+    /** The problem after which a request may be repeated. */
+    public static final String SILENT = "the disk does not respond";
+
     public static final int LENGTH_MAX = 64 << 20;
 
     private static final Pattern NAME =

@@ -25,10 +25,10 @@ import org.slf4j.LoggerFactory;
 final class CacheWriter {
     private static final Logger LOG = LoggerFactory.getLogger(CacheWriter.class);
 
-    /** How long a command waits for the disk. */
-    static final long PATIENCE_MS = 30_000;
+    /** How long a command's request waits for the disk. It uses a lease that others may need. */
+    static final long PATIENCE_MS = 1_000;
 
-    static final String SILENT = "the disk does not respond";
+    private static final String SILENT = CacheRequest.SILENT;
 
     private static final String LOCKED =
             "another mount of the volume fills it, so this one only reads it";
@@ -218,11 +218,13 @@ final class CacheWriter {
         if (isSilent() || !isReady()) {
             return isSilent() ? SILENT : obstacle;
         }
-        if (problem instanceof Problem(String text, long atNs)
-                && System.nanoTime() - atNs < PROBLEM_NS) {
-            return text;
+        if (sizes.capacity == 0) {
+            return "less than a tenth of its disk is free";
         }
-        return sizes.capacity == 0 ? "less than a tenth of its disk is free" : "";
+        return problem instanceof Problem(String text, long atNs)
+                        && System.nanoTime() - atNs < PROBLEM_NS
+                ? text
+                : "";
     }
 
     private static String describe(@Nullable Throwable failure) {

@@ -9,8 +9,10 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.BoundedMap;
+import org.keelfs.base.Futures;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.client.quorum.ChunkIo;
 import org.keelfs.client.quorum.OpenChunk;
@@ -36,6 +38,8 @@ public final class CachedChunks {
 
     /** Timestamps are requested for whole blocks of this many sectors. */
     private static final int BLOCK_SECTORS = 256;
+
+    private static final int NEAR_SECTORS = 8;
 
     /** Each takes up to 15 kB of heap. */
     private static final int VERSIONS_MAX = 1_024;
@@ -74,7 +78,7 @@ public final class CachedChunks {
     }
 
     /**
-     * Counts the cached sectors of a run of up to 1 MiB, and fetches the others if asked. Waits.
+     * Counts the cached sectors of a run, and fetches the others if asked. Waits.
      *
      * @param await waits for the nodes
      */
@@ -90,8 +94,13 @@ public final class CachedChunks {
         ReadValues await(CompletableFuture<ReadValues> read);
     }
 
-    public static CacheKey keyOf(OpenChunk chunk) {
+    private static CacheKey keyOf(OpenChunk chunk) {
         return new CacheKey(false, chunk.id().value());
+    }
+
+    /** The chunk's own file, and for a copy that of its first origin, which no longer changes. */
+    public static List<CacheKey> keysOf(OpenChunk chunk) {
+        return Stream.of(keyOf(chunk), new CacheKey(false, chunk.keyId())).distinct().toList();
     }
 
     private @Nullable Lookup begin(OpenChunk chunk, SectorRun run) {
@@ -121,8 +130,16 @@ public final class CachedChunks {
         return missing;
     }
 
-    private static SectorRun span(BitSet sectors) {
-        return SectorRun.between(sectors.nextSetBit(0), sectors.length());
+    /** The runs that cover these sectors. Those that lie close together share a request. */
+    private static List<SectorRun> gaps(BitSet sectors) {
+        var gaps = new ArrayList<SectorRun>();
+        for (int first = sectors.nextSetBit(0); first >= 0; ) {
+            int end = sectors.nextClearBit(first);
+            boolean joins = !gaps.isEmpty() && first - gaps.getLast().end() < NEAR_SECTORS;
+            gaps.add(SectorRun.between(joins ? gaps.removeLast().first() : first, end));
+            first = sectors.nextSetBit(end);
+        }
+        return gaps;
     }
 
     /** One run of one version of a chunk. */
@@ -148,13 +165,13 @@ public final class CachedChunks {
         }
 
         CompletableFuture<ReadValues> read() {
-            return disk.load(key, run, true)
+            return disk.load(keysOf(chunk), run, true)
                     .thenCompose(
                             stored -> stored == null ? fromNodes(run, List.of()) : read(stored));
         }
 
         private CompletableFuture<ReadValues> read(StoredRun stored) {
-            return stamps(stored, !stored.isEmpty())
+            return stamps(stored, !stored.isEmpty(), !stored.isEmpty())
                     .thenCompose(
                             stamps ->
                                     stamps == null
@@ -165,8 +182,9 @@ public final class CachedChunks {
 
         /** The current timestamps of the run, or null if they cannot be had cheaply. */
         private CompletableFuture<@Nullable List<StampRun>> stamps(
-                StoredRun stored, boolean mayAsk) {
-            if (known.within(run) == null
+                @Nullable StoredRun stored, boolean mayAsk, boolean mayStore) {
+            if (stored != null
+                    && known.within(run) == null
                     && version.digest() instanceof Digest digest
                     && stored.list().length > 0
                     && lists.decrypt(key, digest, stored.list()) instanceof List<StampRun> all) {
@@ -186,7 +204,8 @@ public final class CachedChunks {
                                 if (found == null || !isCurrent()) {
                                     return null;
                                 }
-                                if (learn(blocks, found) instanceof Supplier<byte[]> list) {
+                                if (learn(blocks, found) instanceof Supplier<byte[]> list
+                                        && mayStore) {
                                     disk.store(
                                             new DiskCache.Sectors(key, List.of(), _ -> {}, list));
                                 }
@@ -202,29 +221,40 @@ public final class CachedChunks {
                     : null;
         }
 
-        /** Reads the span of the missing sectors from the nodes, and the rest from the disk. */
+        /** Reads the missing sectors from the nodes, and the rest from the disk. */
         private CompletableFuture<ReadValues> join(List<StampRun> stamps, StoredRun stored) {
             BitSet missing = missing(stamps, stored);
-            if (missing.isEmpty()) {
-                return hit(cut(stamps, run.first(), run.end(), stored), stored, 0, () -> {});
-            }
-            if (missing.cardinality() == sectorsOf(stamps)) {
+            if (!missing.isEmpty() && missing.cardinality() == sectorsOf(stamps)) {
                 return fromNodes(run, List.of());
             }
-            SectorRun gap = span(missing);
-            return fromNodes(gap, List.of())
+            List<SectorRun> gaps = gaps(missing);
+            List<CompletableFuture<ReadValues>> reads =
+                    gaps.stream().map(gap -> fromNodes(gap, List.of())).toList();
+            Runnable release =
+                    () ->
+                            reads.stream()
+                                    .filter(read -> !read.isCompletedExceptionally())
+                                    .forEach(read -> read.join().release());
+            return Futures.all(reads)
+                    .whenComplete(
+                            (fetched, _) -> {
+                                if (fetched == null) {
+                                    release.run();
+                                }
+                            })
                     .thenCompose(
                             fetched -> {
-                                var values =
-                                        new ArrayList<>(
-                                                cut(stamps, run.first(), gap.first(), stored));
-                                values.addAll(fetched.values());
-                                values.addAll(cut(stamps, gap.end(), run.end(), stored));
-                                return hit(
-                                        values,
-                                        stored,
-                                        sectorsOf(stampsOf(fetched.values())),
-                                        fetched::release);
+                                var values = new ArrayList<ValueRun>();
+                                int at = run.first();
+                                int fetchedSectors = 0;
+                                for (int i = 0; i < gaps.size(); i++) {
+                                    values.addAll(cut(stamps, at, gaps.get(i).first(), stored));
+                                    values.addAll(fetched.get(i).values());
+                                    fetchedSectors += sectorsOf(stampsOf(fetched.get(i).values()));
+                                    at = gaps.get(i).end();
+                                }
+                                values.addAll(cut(stamps, at, run.end(), stored));
+                                return hit(values, stored, fetchedSectors, release);
                             });
         }
 
@@ -304,22 +334,51 @@ public final class CachedChunks {
         }
 
         CacheCount count(boolean fetches, Awaiter awaiter) throws IOException {
-            StoredRun stored = disk.load(key, run, false).join();
-            List<StampRun> stamps =
-                    stored == null ? null : stamps(stored, !fetches || !stored.isEmpty()).join();
-            int data = stamps == null ? run.count() : sectorsOf(stamps);
-            int missing =
-                    stamps == null || stored == null ? data : missing(stamps, stored).cardinality();
-            if (!fetches || missing == 0) {
-                return CacheCount.ofSectors(data, data - missing);
+            StoredRun stored = disk.load(keysOf(chunk), run, false).join();
+            boolean hasSome = stored != null && !stored.isEmpty();
+            List<StampRun> stamps = stamps(stored, !fetches || hasSome, hasSome).join();
+            var missing = new BitSet();
+            if (stamps == null) {
+                missing.set(run.first(), run.end());
+            } else if (stored == null) {
+                stamps.forEach(
+                        stamp ->
+                                missing.set(stamp.run().first(), stamp.run().end(), !stamp.hole()));
+            } else {
+                missing.or(missing(stamps, stored));
             }
-            ReadValues read = awaiter.await(io.read(chunk, run, List.of()));
+            int cached = stamps == null ? 0 : sectorsOf(stamps) - missing.cardinality();
+            if (!fetches) {
+                return CacheCount.ofSectors(cached + missing.cardinality(), cached);
+            }
+            int data = cached;
+            for (SectorRun gap : gaps(missing)) {
+                for (int first = gap.first(); first < gap.end(); first += BLOCK_SECTORS) {
+                    data +=
+                            fetch(
+                                    SectorRun.between(
+                                            first, Math.min(gap.end(), first + BLOCK_SECTORS)),
+                                    missing,
+                                    awaiter);
+                }
+            }
+            return CacheCount.ofSectors(data, isCurrent() ? data : 0);
+        }
+
+        /** Stores a part, and returns how many of its missing sectors have data. */
+        private int fetch(SectorRun part, BitSet missing, Awaiter awaiter) throws IOException {
+            ReadValues read = awaiter.await(io.read(chunk, part, List.of()));
             try {
-                if (toStore(run, read) instanceof DiskCache.Sectors sectors) {
+                if (toStore(part, read) instanceof DiskCache.Sectors sectors) {
                     disk.storeNow(sectors);
                 }
-                data = sectorsOf(stampsOf(read.values()));
-                return CacheCount.ofSectors(data, isCurrent() ? data : 0);
+                return read.values().stream()
+                        .filter(value -> !value.isHole())
+                        .mapToInt(
+                                value ->
+                                        missing.get(value.run().first(), value.run().end())
+                                                .cardinality())
+                        .sum();
             } finally {
                 read.release();
             }

@@ -31,9 +31,6 @@ public final class DiskCache implements AutoCloseable {
     /** How long the cache is not read after a read has taken too long. */
     private static final long PAUSE_NS = TimeUnit.SECONDS.toNanos(10);
 
-    /** The time of a file's last use is this precise. */
-    private static final long TOUCH_MS = 10_000;
-
     private static final long BUFFER_BYTES = 32 << 20;
 
     private final CacheWriter writer;
@@ -82,19 +79,27 @@ public final class DiskCache implements AutoCloseable {
      * Looks a run up. The future never fails, and is null for a miss. It may complete on a thread
      * of the cache, which must not be kept waiting.
      *
+     * @param keys the file with the list, and perhaps another for the sectors that it lacks
      * @param withBytes false to learn only which sectors there are. That does not count as a use
      */
     public CompletableFuture<@Nullable StoredRun> load(
-            CacheKey key, SectorRun run, boolean withBytes) {
+            List<CacheKey> keys, SectorRun run, boolean withBytes) {
         CacheDirectory directory = writer.directory();
-        if (directory == null || !directory.mayHave(key) || System.nanoTime() - pausedUntilNs < 0) {
+        if (directory == null
+                || keys.stream().noneMatch(directory::mayHave)
+                || System.nanoTime() - pausedUntilNs < 0) {
             return CompletableFuture.completedFuture(null);
         }
         var loaded = new CompletableFuture<@Nullable StoredRun>();
         readers.execute(
                 () -> {
                     StoredRun stored =
-                            loaded.isDone() ? null : read(directory.path(key), run, withBytes);
+                            loaded.isDone()
+                                    ? null
+                                    : read(
+                                            keys.stream().map(directory::path).toList(),
+                                            run,
+                                            withBytes);
                     if (!loaded.complete(stored) && stored != null) {
                         stored.release();
                     }
@@ -108,17 +113,32 @@ public final class DiskCache implements AutoCloseable {
                         });
     }
 
-    private @Nullable StoredRun read(Path path, SectorRun run, boolean withBytes) {
+    private @Nullable StoredRun read(List<Path> paths, SectorRun run, boolean withBytes) {
         PayloadBuffer bytes = PayloadBuffer.EMPTY;
-        try (CacheFile file = CacheFile.toRead(path)) {
-            int[] entries = file.entries(run);
-            if (withBytes && Arrays.stream(entries).anyMatch(entry -> entry != 0)) {
-                bytes = reading.allocate(run.count() * CacheFile.SLOT_BYTES, READ_MS / 2);
-                file.readSlots(entries, bytes.bytes());
-                touch(path);
+        var all = new int[run.count()];
+        byte[] list = new byte[0];
+        try {
+            for (Path path : paths) {
+                try (CacheFile file = CacheFile.toRead(path)) {
+                    int[] entries = file.entries(run);
+                    Arrays.setAll(entries, i -> all[i] == 0 ? entries[i] : 0);
+                    Arrays.setAll(all, i -> all[i] | entries[i]);
+                    list = path.equals(paths.getFirst()) ? file.list() : list;
+                    if (withBytes && Arrays.stream(entries).anyMatch(entry -> entry != 0)) {
+                        if (bytes.length() == 0) {
+                            bytes =
+                                    reading.allocate(
+                                            run.count() * CacheFile.SLOT_BYTES, READ_MS / 2);
+                        }
+                        file.readSlots(entries, bytes.bytes());
+                        touch(path);
+                    }
+                } catch (NoSuchFileException _) {
+                    // It has no sectors.
+                }
             }
-            return new StoredRun(run, entries, file.list(), bytes.retain());
-        } catch (NoSuchFileException | BudgetExceededException | InterruptedException _) {
+            return new StoredRun(run, all, list, bytes.retain());
+        } catch (BudgetExceededException | InterruptedException _) {
             return null;
         } catch (IOException e) {
             writer.onProblem(e);
@@ -131,7 +151,7 @@ public final class DiskCache implements AutoCloseable {
     /** Notes the use of a file. A disk that has become read-only still serves reads. */
     private static void touch(Path path) {
         long nowMs = System.currentTimeMillis();
-        if (Math.abs(nowMs - path.toFile().lastModified()) > TOUCH_MS) {
+        if (Math.abs(nowMs - path.toFile().lastModified()) > CacheDirectory.TOUCH_MS) {
             boolean _ = path.toFile().setLastModified(nowMs);
         }
     }
@@ -144,7 +164,12 @@ public final class DiskCache implements AutoCloseable {
             skipped.add(sectors.length());
         } else {
             var _ =
-                    write(sectors, copy, false)
+                    write(
+                                    sectors,
+                                    copy,
+                                    sectors.runs.isEmpty()
+                                            ? 0
+                                            : sectors.runs.getFirst().run().first())
                             .whenComplete(
                                     (isStored, _) ->
                                             skipped.add(isStored == null ? sectors.length() : 0));
@@ -157,17 +182,16 @@ public final class DiskCache implements AutoCloseable {
         try {
             copy = writing.allocate(sectors.length() + 1, CacheWriter.PATIENCE_MS);
         } catch (BudgetExceededException | InterruptedException e) {
-            throw new IOException(CacheWriter.SILENT, e);
+            throw new IOException(CacheRequest.SILENT, e);
         }
-        if (!CacheWriter.await(write(sectors, copy, true))) {
+        if (!CacheWriter.await(write(sectors, copy, CacheDirectory.ASKED_FOR))) {
             throw new IOException("there is no room");
         }
     }
 
-    private CompletableFuture<Boolean> write(
-            Sectors sectors, PayloadBuffer copy, boolean isAskedFor) {
+    private CompletableFuture<Boolean> write(Sectors sectors, PayloadBuffer copy, int sector) {
         sectors.bytes.accept(copy.bytes());
-        CacheDirectory.Change change =
+        CacheDirectory.FileChange change =
                 file -> {
                     if (sectors.length() > 0) {
                         file.add(
@@ -178,7 +202,7 @@ public final class DiskCache implements AutoCloseable {
                         file.putList(sectors.list.get());
                     }
                 };
-        return writer.submit(all -> all.change(sectors.key, sectors.length(), isAskedFor, change))
+        return writer.submit(all -> all.change(sectors.key, sectors.length(), sector, change))
                 .whenComplete((_, _) -> copy.release());
     }
 
@@ -200,7 +224,7 @@ public final class DiskCache implements AutoCloseable {
         }
         if (writer.isReady() && writing.tryAllocate(1) instanceof PayloadBuffer place) {
             var _ =
-                    writer.submit(all -> all.change(key, 0, false, file -> file.forget(run)))
+                    writer.submit(all -> all.change(key, 0, run.first(), file -> file.forget(run)))
                             .whenComplete((_, _) -> place.release());
         }
     }
@@ -208,39 +232,54 @@ public final class DiskCache implements AutoCloseable {
     /**
      * Counts the cached sectors of a part of a file, after fetching the others if that is asked.
      */
-    public interface Counter {
+    public interface SectorCounter {
         CacheCount count() throws IOException;
     }
 
-    /** Does to a file what a command asks for, and waits for that. */
-    public CacheCount apply(CacheRequest request, CacheKey key, Counter counter)
+    /** Does what a command asks for to the files of one chunk, and waits for that. */
+    public CacheCount apply(CacheRequest request, List<CacheKey> keys, SectorCounter counter)
             throws IOException {
-        if (request.verb() == CacheRequest.Verb.DROP) {
-            return CacheWriter.await(
-                    writer.submit(
-                            all ->
-                                    !request.isPrivileged() && all.isPinned(key)
-                                            ? new CacheCount(0, 0, 1)
-                                            : new CacheCount(0, all.drop(key), 0)));
+        CacheRequest.Verb verb = request.verb();
+        CacheWriter.Task<CacheCount> step =
+                all -> {
+                    CacheCount sum = CacheCount.NONE;
+                    for (CacheKey key : keys) {
+                        sum = sum.plus(apply(request, key, all));
+                    }
+                    return sum;
+                };
+        CacheCount files =
+                CacheWriter.await(
+                        verb == CacheRequest.Verb.DROP || verb == CacheRequest.Verb.PIN
+                                ? writer.submit(step)
+                                : writer.inspect(step));
+        if (verb == CacheRequest.Verb.DROP) {
+            return files;
         }
-        if (request.verb() == CacheRequest.Verb.PIN
-                && !CacheWriter.await(writer.submit(all -> all.pin(key)))) {
+        if (verb == CacheRequest.Verb.PIN && files.pinnedBytes() < keys.size()) {
             throw new IOException(
                     "pinned files may take only %d %% of it"
                             .formatted(CacheStatus.PINNED_PERCENT_MAX));
         }
-        boolean isPinned =
-                CacheWriter.await(
-                        writer.inspect(
-                                all -> {
-                                    if (request.verb().fetches()) {
-                                        touch(all.path(key));
-                                    }
-                                    return all.isPinned(key);
-                                }));
         CacheCount count = counter.count();
         return new CacheCount(
-                count.dataBytes(), count.cachedBytes(), isPinned ? count.cachedBytes() : 0);
+                count.dataBytes(),
+                count.cachedBytes(),
+                files.pinnedBytes() > 0 ? count.cachedBytes() : 0);
+    }
+
+    /** The result has the space that was freed, and a pinned byte if the file is pinned now. */
+    private static CacheCount apply(CacheRequest request, CacheKey key, CacheDirectory all)
+            throws IOException {
+        boolean isPinned =
+                request.verb() == CacheRequest.Verb.PIN ? all.pin(key) : all.isPinned(key);
+        if (request.verb() == CacheRequest.Verb.DROP && (request.isPrivileged() || !isPinned)) {
+            return new CacheCount(0, all.drop(key), 0);
+        }
+        if (request.verb().fetches()) {
+            touch(all.path(key));
+        }
+        return new CacheCount(0, 0, isPinned ? 1 : 0);
     }
 
     /**

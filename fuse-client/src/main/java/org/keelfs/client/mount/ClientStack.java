@@ -213,21 +213,13 @@ public final class ClientStack implements AutoCloseable {
                 new ChunkIo(
                         quorum, new SessionLayouts(session, leases, names), nodes, timer, blocking);
         closers.push(io::close);
-        DiskCache disk =
-                adapter.cachesOnDisk() ? DiskCaches.open(config, keys, closers::push) : null;
+        DiskCache disk = DiskCaches.open(config, adapter, keys, closers::push);
         this.data = newData(io, names, timeoutMs, disk);
         closers.push(data::close);
         this.resumeGate = new ResumeGate(nodes, data);
         Activity activity = adapter.activity();
         this.inspector = newInspector(directory, activity, io);
-        this.meters =
-                MountMetrics.of(
-                        transport.statistics(),
-                        data.statistics(),
-                        io.rounds(),
-                        nodes,
-                        activity,
-                        disk);
+        this.meters = newMeters(io, activity, disk);
         this.vfs = newVfs(names, io, adapter);
         this.checked = new CheckedFileSystem(vfs, session);
         this.shownSnapshot = followShownSnapshot(kind);
@@ -413,6 +405,11 @@ public final class ClientStack implements AutoCloseable {
     private BlockParts newBlockParts(ChunkIo io) {
         return new BlockParts(
                 fileSystemAt(InodeId.ROOT), checked, session, locks, io, keeper.keys(), blocking);
+    }
+
+    private Meters newMeters(ChunkIo io, Activity activity, @Nullable DiskCache disk) {
+        return MountMetrics.of(
+                transport.statistics(), data.statistics(), io.rounds(), nodes, activity, disk);
     }
 
     private void serveMetrics() {

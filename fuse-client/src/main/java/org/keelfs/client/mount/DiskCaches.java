@@ -19,13 +19,13 @@ final class DiskCaches {
     private DiskCaches() {}
 
     /**
-     * Returns null if the settings name no cache.
+     * Returns null if the settings name no cache, and for a client that is no mount.
      *
      * @param closers receives the step that stops the cache
      */
     static @Nullable DiskCache open(
-            MountConfig config, VolumeKeys keys, Consumer<Runnable> closers) {
-        if (config.cacheDir().isEmpty()) {
+            MountConfig config, AdapterParts adapter, VolumeKeys keys, Consumer<Runnable> closers) {
+        if (config.cacheDir().isEmpty() || !adapter.cachesOnDisk()) {
             return null;
         }
         ThreadFactory threads = Thread.ofPlatform().daemon().name("keelfs-cache-", 0).factory();

@@ -31,7 +31,7 @@ record CachedStream(OpenPack pack, DiskCache disk, boolean isWarming) {
     }
 
     int countMissing(SectorRun run) {
-        return disk.load(key(), run, false).join() instanceof StoredRun stored
+        return disk.load(List.of(key()), run, false).join() instanceof StoredRun stored
                 ? stored.missing(run, timestamp()).cardinality()
                 : run.count();
     }
@@ -42,7 +42,7 @@ record CachedStream(OpenPack pack, DiskCache disk, boolean isWarming) {
             return false;
         }
         boolean isHit =
-                disk.load(key(), run, true).join() instanceof StoredRun stored
+                disk.load(List.of(key()), run, true).join() instanceof StoredRun stored
                         && decrypt(run, stored, plain);
         disk.onRead(isHit ? run.count() : 0, isHit ? 0 : run.count());
         return isHit;

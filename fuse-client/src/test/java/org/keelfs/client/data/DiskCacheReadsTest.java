@@ -31,6 +31,7 @@ import org.keelfs.client.quorum.MemoryCluster;
 import org.keelfs.client.quorum.MemoryNode;
 import org.keelfs.client.quorum.QuorumConfig;
 import org.keelfs.model.InodeId;
+import org.keelfs.model.Payload;
 import org.keelfs.register.RegisterRequest;
 
 /** Reads through the disk cache return what the nodes would, whatever the disk holds (R14). */
@@ -149,6 +150,16 @@ class DiskCacheReadsTest {
     }
 
     @Test
+    void changesFarApartAreFetchedApartAndTakeNoMoreSpace() {
+        long used = disk.freshStatus().usedBytes();
+        write(mounts.mount(5_000, 10_000), SECTOR, random(2, SECTOR));
+        write(mounts.mount(5_000, 10_000), 22 * SECTOR, random(3, SECTOR));
+        assertEquals(2, fetchedBy(cachingMount()));
+        assertEquals(0, fetchedBy(cachingMount()));
+        assertEquals(used, disk.freshStatus().usedBytes());
+    }
+
+    @Test
     void aMountSeesAChangeThatWasMadeWhileItHadNoLease() {
         BufferedFileData reader = cachingMount();
         assertEquals(0, fetchedBy(reader));
@@ -195,10 +206,9 @@ class DiskCacheReadsTest {
         Files.write(cacheFile(), old);
         assertEquals(1, fetchedBy(cachingMount()));
 
-        // The new table, whose entry now leads to the old sector.
-        int slotBytes = current.length - old.length;
-        System.arraycopy(
-                old, old.length - (SECTORS - 5) * slotBytes, current, old.length, slotBytes);
+        // The new list and the new table, with the old slots.
+        int slotsAt = old.length - SECTORS * Payload.STORED_SECTOR_BYTES;
+        System.arraycopy(old, slotsAt, current, slotsAt, old.length - slotsAt);
         Files.write(cacheFile(), current);
         assertEquals(SECTORS, fetchedBy(cachingMount()));
         assertEquals(1, disk.status().damagedReads());

@@ -52,7 +52,7 @@ class CacheDirectoryTest {
         return directory.change(
                 key(id),
                 CacheFile.SLOT_BYTES,
-                isAskedFor,
+                isAskedFor ? CacheDirectory.ASKED_FOR : 0,
                 file ->
                         file.add(
                                 List.of(
@@ -100,6 +100,19 @@ class CacheDirectoryTest {
         }
         assertEquals(0, pass(FILES, FILES));
         assertEquals(FILES, pass(FILES, FILES));
+    }
+
+    @Test
+    void deadFilesGiveWayAtTheThirdPassOverOthers() throws IOException {
+        assertEquals(0, pass(0, FILES));
+        for (int id = 0; id < FILES; id++) {
+            Files.setLastModifiedTime(
+                    directory.path(key(id)), FileTime.from(Instant.now().minusSeconds(60)));
+        }
+        assertEquals(0, pass(FILES, FILES / 2));
+        assertTrue(pass(FILES, FILES / 2) < FILES / 4);
+        assertTrue(pass(FILES, FILES / 2) < FILES / 4);
+        assertEquals(FILES / 2, pass(FILES, FILES / 2));
     }
 
     @Test

@@ -55,13 +55,7 @@ public final class DirectoryBench {
         Predicate<String> wanted = name -> List.of(only.split(",")).contains(name);
         List<BenchLine> lines =
                 workloads.lines().stream().filter(line -> wanted.test(line.name())).toList();
-        // Leave out local directories: their long bars would make all others too small.
-        var chart =
-                new BarChart(
-                        targets.stream()
-                                .filter(t -> !t.here().equals(t.there()))
-                                .map(BenchTarget::label)
-                                .toList());
+        BarChart chart = chartOf(targets);
         List<String> labels = targets.stream().map(BenchTarget::label).toList();
         var jobs =
                 new BenchJobs(
@@ -105,6 +99,15 @@ public final class DirectoryBench {
             new CpuTimes(workloads)
                     .print(targets.stream().filter(t -> t.pids().isPresent()).toList(), warmUp);
         }
+    }
+
+    /** Leaves out local directories: their long bars would make all others too small. */
+    private static BarChart chartOf(List<BenchTarget> targets) {
+        return new BarChart(
+                targets.stream()
+                        .filter(t -> !t.here().equals(t.there()))
+                        .map(BenchTarget::label)
+                        .toList());
     }
 
     private static void printCpuTimes(Map<BenchLine, BenchRounds> results, List<String> labels) {

@@ -67,6 +67,9 @@ final class DiskCacheTest {
                 cached; pass; is $(fetched) 0
                 for to in original $A; do echo changed | dd of=$to/large bs=4k seek=20000 conv=notrunc,fsync status=none; done
                 pass; is $(fetched) 0
+                admin snapshot create $N; cp $A/large $A/copy
+                for to in original $A; do echo again | dd of=$to/large bs=4k seek=7 conv=notrunc,fsync status=none; done
+                pass; is $(fetched) 0; cache 0 status $C/large; says '(100 %) in 1 file'
                 for to in original $A; do truncate -s 5000000 $to/large; truncate -s 90M $to/large; done
                 pass; is $(fetched) 0
                 """);
@@ -103,11 +106,13 @@ final class DiskCacheTest {
         run(
                 """
                 make a 50M; make b 40M; mkdir $A/more $A/odd; head -c 10M /dev/urandom >$A/odd/$'a \\xff+%41'; head -c 60M /dev/urandom >$A/more/c
-                truncate -s 1T $A/sparse; ln -s /etc/passwd $A/link
+                truncate -s 1T $A/sparse; for i in 0 1 2; do echo x | dd of=$A/thin bs=64M seek=$i conv=notrunc,fsync status=none; done
+                ln -s /etc/passwd $A/link
                 cache 2 status $A; says 'has no disk cache: mount it with -o cache-dir=DIR'
                 cached 128M
                 cache 4 warm $C/missing; cache 4 warm $PWD; says 'is not on a mount of Keelfs'
                 cache 1 warm $C; says 'the files need 16[0-9.]* MiB, but the cache has room for 128'
+                cache 0 status $C/thin; says '0 B of 12.0 KiB'; cache 0 warm $C/thin; says '12.0 KiB of 12.0 KiB'
                 cache 0 status $C/a; says '0 B of 50.0 MiB (0 %) in 1 file'
                 cache 0 warm --pin $C/a $C/odd $C/sparse $C/a; says 'pinned 60.0 MiB of 60.0 MiB (100 %) in 3 files'
                 cache 1 warm --pin $C/more; says 'room for 4[0-9.]* MiB of pinned files'
@@ -146,6 +151,8 @@ final class DiskCacheTest {
                 cat /dev/zero >$DISK/filler || true; pass; rm $DISK/filler
                 rm -r $DISK/cache; pass; await "$KEELFS cache warm $C/small"
                 fsfreeze -f $DISK; pass; pass
+                $KEELFS cache warm $C/large 2>/dev/null & sleep 4
+                timeout 10 dd if=original/large of=$A/large bs=4k count=1 conv=notrunc,fsync status=none; kill $!
                 await "! $KEELFS cache status $D/mnt3 >said && grep -q 'the disk does not respond' said"
                 fsfreeze -u $DISK
                 rm original/large; await "$KEELFS cache warm $C/small"; await 'pass; [ $(fetched) = 0 ]'
