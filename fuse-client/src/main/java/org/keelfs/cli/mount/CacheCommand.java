@@ -3,6 +3,7 @@ package org.keelfs.cli.mount;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.google.errorprone.annotations.FormatMethod;
+import com.google.errorprone.annotations.FormatString;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -262,7 +263,7 @@ public final class CacheCommand {
         }
 
         @FormatMethod
-        private static void line(String title, String format, Object... values) {
+        private static void line(String title, @FormatString String format, Object... values) {
             System.out.printf("  %-8s %s%n", title, format.formatted(values));
         }
     }

@@ -169,7 +169,7 @@ final class CacheDirectory {
 
     private static int bucket(CacheKey key) {
         // Not a hash of the JDK, because the place of a file must be the same in every release.
-        return (int) (key.id() * 0x9E3779B97F4A7C15L >>> 56);
+        return (int) ((key.id() * 0x9E3779B97F4A7C15L) >>> 56);
     }
 
     private Path bucketPath(int bucket) {
