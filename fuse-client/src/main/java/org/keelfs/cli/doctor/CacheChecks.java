@@ -40,7 +40,7 @@ final class CacheChecks {
                     Diagnostic.warning(
                             check,
                             Printable.of(cache.problem()),
-                            "Check cache-dir and its disk; the nodes serve the reads meanwhile"));
+                            "Check cache-dir and its disk; the nodes serve what the cache lacks"));
         }
         String use =
                 Printable.of(

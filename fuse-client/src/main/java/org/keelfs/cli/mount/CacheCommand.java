@@ -198,12 +198,11 @@ public final class CacheCommand {
                     : ExitCode.UNHEALTHY;
         }
 
-        private static Shown of(CacheWalk walk) throws IOException {
+        private Shown of(CacheWalk walk) throws IOException {
             CacheStatus cache = walk.status();
             boolean counts =
-                    !walk.isWholeMount()
-                            && (cache.problem().isEmpty()
-                                    || cache.usedBytes() + cache.hitBytes() > 0);
+                    (paths.size() > 1 || !walk.isWholeMount())
+                            && cache.capacityBytes() + cache.usedBytes() + cache.hitBytes() > 0;
             return new Shown(
                     walk.mountPoint().toString(),
                     cache,

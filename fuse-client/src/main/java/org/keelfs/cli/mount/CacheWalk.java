@@ -11,7 +11,9 @@ import java.nio.file.Path;
 import java.nio.file.SimpleFileVisitor;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.TreeSet;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -21,6 +23,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BiConsumer;
 import java.util.function.ObjLongConsumer;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.BoundedMap;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Poll;
@@ -42,6 +45,10 @@ import org.keelfs.fuse.kernel.MountQuestions;
  */
 final class CacheWalk {
     private static final int WORKERS = 8;
+
+    /** A file with several names counts once, unless more files than this lie between them. */
+    private static final int LINKS_MAX = 100_000;
+
     private static final Duration PATIENCE = Duration.ofSeconds(30);
 
     /** A request that fetches holds the file's lease, so it is short. */
@@ -49,6 +56,8 @@ final class CacheWalk {
 
     private final ObjectMapper json = new ObjectMapper();
     private final List<Path> trees;
+    private final Map<Path, Boolean> reported =
+            Collections.synchronizedMap(BoundedMap.fifo(10_000));
     private final Path mountPoint;
 
     /**
@@ -134,7 +143,7 @@ final class CacheWalk {
     /**
      * Sends requests for all files, several at once. Names each file that fails, and goes on.
      *
-     * @param rate bytes of files per second, or 0 for no limit
+     * @param rate bytes to fetch per second, or 0 for no limit
      */
     Totals run(Verb verb, Progress progress, long rate) throws IOException {
         try (ExecutorService workers = Executors.newFixedThreadPool(WORKERS)) {
@@ -156,6 +165,7 @@ final class CacheWalk {
         private final AtomicReference<@Nullable RuntimeException> refusal = new AtomicReference<>();
         private final AtomicLong failed = new AtomicLong();
         private long files;
+        private long pacedBytes;
 
         Pass(Verb verb, Progress progress, long rate, ExecutorService workers) {
             this.verb = verb;
@@ -166,7 +176,10 @@ final class CacheWalk {
 
         void onFile(Path file, long size) {
             files++;
-            int step = verb.fetches() ? FETCH_BYTES : CacheRequest.LENGTH_MAX;
+            int step =
+                    rate != 0
+                            ? Math.clamp(Long.highestOneBit(rate / 4), 4096, FETCH_BYTES)
+                            : verb.fetches() ? FETCH_BYTES : CacheRequest.LENGTH_MAX;
             // The offset before which nothing is left to do, as the replies have shown.
             var skipTo = new AtomicLong();
             for (long offset = 0; offset < size; ) {
@@ -177,7 +190,9 @@ final class CacheWalk {
                 long from = Math.clamp(skipTo.get(), offset, size);
                 long end = Math.min(size, from + step);
                 long done = end - offset;
-                pace();
+                if (rate != 0) {
+                    pace(file, from, step);
+                }
                 workers.execute(
                         () -> {
                             if (from < end) {
@@ -190,11 +205,16 @@ final class CacheWalk {
             }
         }
 
-        private void pace() {
-            if (rate != 0) {
-                long dueNs = startNs + (long) (sum.get().dataBytes() * 1e9 / rate);
-                Poll.pause(Duration.ofNanos(Math.max(0, dueNs - System.nanoTime())));
+        /** Waits until the rate allows what the request will fetch. */
+        private void pace(Path file, long from, int step) {
+            try {
+                CacheCount count = ask(file, CacheRequest.name(Verb.STATUS, from, step)).count();
+                pacedBytes += count.dataBytes() - count.cachedBytes();
+            } catch (FsException _) {
+                return; // The request fails too, and names the file.
             }
+            long dueNs = startNs + (long) (pacedBytes * 1e9 / rate);
+            Poll.pause(Duration.ofNanos(Math.max(0, dueNs - System.nanoTime())));
         }
 
         private void send(Path file, String request, AtomicLong skipTo) {
@@ -221,7 +241,9 @@ final class CacheWalk {
 
         void onFailed(Path path, @Nullable String why) {
             failed.incrementAndGet();
-            System.err.println(Printable.of("keelfs: " + path + ": " + why));
+            if (reported.put(path, true) == null) {
+                System.err.println(Printable.of("keelfs: " + path + ": " + why));
+            }
         }
 
         Totals await() {
@@ -268,6 +290,7 @@ final class CacheWalk {
     private void visit(ObjLongConsumer<Path> onFile, BiConsumer<Path, @Nullable String> onFailed)
             throws IOException {
         var others = MountTable.pointsBelow(mountPoint);
+        Map<Object, Boolean> seen = BoundedMap.lru(LINKS_MAX);
         var visitor =
                 new SimpleFileVisitor<Path>() {
                     @Override
@@ -280,7 +303,9 @@ final class CacheWalk {
 
                     @Override
                     public FileVisitResult visitFile(Path file, BasicFileAttributes stat) {
-                        if (stat.isRegularFile() && !others.contains(file)) {
+                        if (stat.isRegularFile()
+                                && !others.contains(file)
+                                && seen.put(stat.fileKey(), true) == null) {
                             onFile.accept(file, stat.size());
                         }
                         return FileVisitResult.CONTINUE;

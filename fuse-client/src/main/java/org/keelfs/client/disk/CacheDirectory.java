@@ -125,7 +125,10 @@ final class CacheDirectory {
         if (!(owner.equals(0)
                         || owner.equals(Files.getAttribute(Path.of("/proc/self"), "unix:uid")))
                 || ((mode & 002) != 0 && !isSticky)) {
-            throw new IOException("other users may change " + directory);
+            throw new IOException(
+                    "other users may change "
+                            + directory
+                            + ": it must be root's or the mount owner's, and not writable for all");
         }
     }
 

@@ -31,7 +31,7 @@ final class CacheWriter {
     private static final String SILENT = CacheRequest.SILENT;
 
     private static final String LOCKED =
-            "another mount of the volume fills it, so this one only reads it";
+            "another mount of the volume fills it, so this one only reads it: give it another cache-dir";
 
     /** A problem is shown for this long after it has last occurred. */
     private static final long PROBLEM_NS = TimeUnit.MINUTES.toNanos(1);

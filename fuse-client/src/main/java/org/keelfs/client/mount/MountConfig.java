@@ -197,10 +197,10 @@ public record MountConfig(
     public MountConfig {
         if (!cacheDir.isEmpty() && !cacheDir.startsWith("/")) {
             throw new IllegalArgumentException(
-                    "cache-dir must be an absolute path, not '" + cacheDir + "'");
+                    "cache-dir (here or in -o) must be an absolute path, not '" + cacheDir + "'");
         }
         if (cacheDir.isEmpty() && cacheSizeBytes != 0) {
-            throw new IllegalArgumentException("cache-size needs cache-dir");
+            throw new IllegalArgumentException("cache-size needs cache-dir (here or in -o)");
         }
         noatime &= !strictatime;
         long heap = heapMib == 0 ? HeapLimit.bytes() : (long) heapMib << 20;

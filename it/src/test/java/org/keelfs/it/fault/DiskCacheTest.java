@@ -116,7 +116,8 @@ final class DiskCacheTest {
                 cache 0 status $C/a; says '0 B of 50.0 MiB (0 %) in 1 file'
                 cache 0 warm --pin $C/a $C/odd $C/sparse $C/a; says 'pinned 60.0 MiB of 60.0 MiB (100 %) in 3 files'
                 cache 1 warm --pin $C/more; says 'room for 4[0-9.]* MiB of pinned files'
-                cache 0 warm $C/more; cache 0 warm --rate 20M $C/b
+                ln $A/more/c $A/more/d; cache 0 warm $C/more; says 'in 1 file'
+                began=$SECONDS; cache 0 warm --rate 10M $C/b; [ $((SECONDS - began)) -ge 4 ]
                 cached 128M; pass; is $(fetched) 0
                 [ $(du -sm $DISK | cut -f1) -le 129 ]
                 cache 0 status; says "cache of $D/mnt3 in $DISK/cache"; says '60.[0-9] MiB pinned'; says '(100 %)'

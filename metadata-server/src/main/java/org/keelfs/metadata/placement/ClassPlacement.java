@@ -44,6 +44,20 @@ public final class ClassPlacement {
         return Placement.choose(all, lastChoices, replicas, classes, seed);
     }
 
+    /**
+     * Orders equally safe nodes for a new chunk, from 0 to 3. A class overflows before it is full,
+     * because its existing chunks must be able to grow.
+     */
+    static int rank(Candidate node, VolumeClasses classes) {
+        if (!classes.includes(node.diskClass())) {
+            return 3;
+        }
+        if (classes.main() != DiskClass.NONE && classes.main() != node.diskClass()) {
+            return 1;
+        }
+        return classes.overflow() != DiskClass.NONE && node.fill() > FILL_MAX ? 2 : 0;
+    }
+
     /** Adds the class to the reason for a refusal. */
     public static FsException naming(DiskClass diskClass, FsException refusal) {
         return new FsException(
@@ -91,7 +105,7 @@ public final class ClassPlacement {
         FsException.require(
                 present >= needed,
                 Errno.ENXIO,
-                "class %s has %s, and %d replicas need %d"
+                "class %s has %s, and %d replicas need %d: give more nodes this class with keelfs node set"
                         .formatted(diskClass, Plural.of(present, what), replicas, needed));
     }
 
@@ -122,7 +136,12 @@ public final class ClassPlacement {
     public static long roomBytes(DiskClass diskClass, List<Candidate> nodes) {
         return withRoom(diskClass, nodes).stream()
                 .filter(Candidate::alive)
-                .mapToLong(node -> (long) ((FILL_MAX - node.fill()) * node.totalBytes()))
+                .mapToLong(
+                        node ->
+                                Math.clamp(
+                                        node.freeBytes() - Candidate.FREE_BYTES_MIN,
+                                        0,
+                                        (long) ((FILL_MAX - node.fill()) * node.totalBytes())))
                 .sum();
     }
 }

@@ -9,7 +9,6 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
-import org.keelfs.model.DiskClass;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.schema.VolumeClasses;
@@ -161,13 +160,7 @@ public final class Placement {
                     (node.alive() ? 0 : 1 << 17)
                             | (lastChoices.contains(node.node()) ? 1 << 16 : 0)
                             | spread.crowding(node);
-            int rank =
-                    risk << 2
-                            | (classes.includes(node.diskClass()) ? 0 : 2)
-                            | (classes.main() == DiskClass.NONE
-                                            || classes.main() == node.diskClass()
-                                    ? 0
-                                    : 1);
+            int rank = risk << 2 | ClassPlacement.rank(node, classes);
             if (rank <= bestRank) {
                 double key = key(node, seed);
                 if (rank < bestRank || key > bestKey) {

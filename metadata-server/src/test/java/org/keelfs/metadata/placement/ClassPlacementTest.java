@@ -94,6 +94,37 @@ final class ClassPlacementTest {
     }
 
     @Test
+    void aClassOverflowsWhileItsChunksCanStillGrow() {
+        List<Candidate> all =
+                IntStream.rangeClosed(1, 6)
+                        .mapToObj(
+                                i ->
+                                        node(
+                                                i,
+                                                i % 3,
+                                                i % 3,
+                                                i < 4 ? 0.04 : 0.5,
+                                                true,
+                                                i < 4 ? DiskClass.SSD : DiskClass.HDD))
+                        .toList();
+        var overflowing = new VolumeClasses(DiskClass.SSD, DiskClass.HDD, DiskClass.NONE);
+        assertEquals(
+                all.subList(3, 6),
+                members(all, ClassPlacement.choose(all, Set.of(), 3, overflowing, 1).nodes()));
+        assertEquals(
+                all.subList(0, 3),
+                members(all, ClassPlacement.choose(all, Set.of(), 3, SSD, 1).nodes()));
+    }
+
+    @Test
+    void aChangeLeavesWhatNewChunksNeed() {
+        var small =
+                new Candidate(
+                        new NodeId(1), "n", "r", "h", 70 << 20, 100 << 20, 0, true, DiskClass.SSD);
+        assertEquals(6 << 20, ClassPlacement.roomBytes(DiskClass.SSD, List.of(small)));
+    }
+
+    @Test
     void movesToAClassEndAndAreNeitherUnsafeNorUndone() {
         int arrived = 0;
         for (int seed = 0; seed < SEEDS; seed++) {
