@@ -141,10 +141,12 @@ class BenchTableTest {
     @Test
     void anUnknownNameGetsOneLineWithAllNames() {
         String names =
-                Stream.concat(
-                                new BenchJobs(1, 1, Path.of("")).lines(_ -> true).stream(),
-                                new BenchWorkloads(1, 1).lines().stream())
-                        .map(BenchLine::name)
+                Stream.of(
+                                new BenchJobs(1, 1, Path.of(""))
+                                        .lines(_ -> true).stream().map(BenchLine::name),
+                                Stream.of("epochs"),
+                                new BenchWorkloads(1, 1).lines().stream().map(BenchLine::name))
+                        .flatMap(each -> each)
                         .collect(Collectors.joining(" "));
         assertRefused(
                 "no line 'nothing'; --only takes: jobs " + names + " cpu bytes-alone threads",
