@@ -1,5 +1,7 @@
 package org.keelfs.client.kernel;
 
+import com.github.benmanes.caffeine.cache.Caffeine;
+import java.util.Map;
 import java.util.concurrent.atomic.AtomicReferenceArray;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -34,6 +36,15 @@ public final class MovedFiles {
     public record ToldName(InodeId inode, InodeId parent, Name name) {}
 
     private final AtomicReferenceArray<@Nullable ToldName> told = new AtomicReferenceArray<>(SLOTS);
+
+    /** By thread, the old name that its rename has kept from being dropped. */
+    private final Map<Integer, ToldName> undropped =
+            Caffeine.newBuilder()
+                    .maximumSize(1_024)
+                    .executor(Runnable::run)
+                    .<Integer, ToldName>build()
+                    .asMap();
+
     private final LatestLookups latestLookups;
     private final KernelCache kernel;
 
@@ -98,16 +109,36 @@ public final class MovedFiles {
      * for that. Inside a rename(2) it already has that lock, and fails with ESTALE (__d_unalias in
      * fs/dcache.c). So the old entry is dropped first.
      *
+     * @param found the new name
      * @param isAbsent asks the server, because dropping a name that is in use again would detach
      *     the mounts below it
+     * @throws FsException ESTALE if the rename has locked the old parent. The kernel then unlocks
+     *     it and retries, and the retry {@link #finishDrop finishes the drop}
      */
-    public void dropOldName(Call call, ToldName old, Predicate<ToldName> isAbsent) {
-        if (isInRename(call)) {
-            call.beforeWait(WaitRank.OTHER_MOUNT);
-            if (isAbsent.test(old)) {
-                kernel.dropName(old.parent, old.name);
-            }
+    public void dropOldName(Call call, ToldName old, ToldName found, Predicate<ToldName> isAbsent) {
+        if (!drop(call, old, isAbsent) && kernel.repeatsAfterStale(call.pid())) {
+            undropped.put(call.pid(), old);
+            onTold(found.inode, found.parent, found.name);
+            // Even a retry without a path to look up then sends a request before it locks.
+            kernel.invalidateAttributes(old.parent);
+            throw new FsException(Errno.ESTALE, old.inode + " still has its old name");
         }
+    }
+
+    /** Precedes each request with which the kernel may begin the retry of a rename. */
+    public void finishDrop(Call call, Predicate<ToldName> isAbsent) {
+        if (undropped.get(call.pid()) instanceof ToldName old && drop(call, old, isAbsent)) {
+            undropped.remove(call.pid());
+        }
+    }
+
+    /** Returns false if the name has yet to be dropped. */
+    private boolean drop(Call call, ToldName old, Predicate<ToldName> isAbsent) {
+        if (!isInRename(call)) {
+            return true;
+        }
+        call.beforeWait(WaitRank.OTHER_MOUNT);
+        return !isAbsent.test(old) || kernel.dropName(old.parent, old.name);
     }
 
     /**

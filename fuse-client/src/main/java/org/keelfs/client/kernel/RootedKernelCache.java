@@ -49,9 +49,9 @@ public record RootedKernelCache(KernelCache kernel, UnaryOperator<InodeId> nodei
     }
 
     @Override
-    public void dropName(InodeId directory, Name name) {
+    public boolean dropName(InodeId directory, Name name) {
         LockOrder.beforeWait(WaitRank.OTHER_MOUNT);
-        kernel.dropName(out(directory), name);
+        return kernel.dropName(out(directory), name);
     }
 
     @Override

@@ -1,5 +1,6 @@
 package org.keelfs.client.lease;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import java.util.Collection;
 import java.util.List;
 import java.util.function.BooleanSupplier;
@@ -39,10 +40,13 @@ public interface KernelCache {
 
     /**
      * NOTIFY_INVAL_ENTRY: the kernel forgets a name that no longer exists, and detaches the mounts
-     * below it. If a call has locked the directory, this returns after a fraction of a second, and
-     * takes effect when that call ends.
+     * below it. If a call has locked the directory, this returns false after a fraction of a
+     * second, and takes effect some time after that call has ended.
      */
-    default void dropName(InodeId directory, Name name) {}
+    @CanIgnoreReturnValue
+    default boolean dropName(InodeId directory, Name name) {
+        return true;
+    }
 
     /** Returns whether {@link #invalidateData} is running for a file. Never waits. */
     default boolean isDroppingPages(InodeId inode) {

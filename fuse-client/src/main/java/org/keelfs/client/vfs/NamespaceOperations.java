@@ -126,6 +126,7 @@ final class NamespaceOperations {
             return entry(parent, name, reader.attributes(call, parent.snapshotDirectory()));
         }
 
+        finishDrop(call);
         ahead.beforeLookup(call, parent, name);
         Attributes found = find(call, parent, name, !kernel.obeysTimeouts());
         MovedFiles.ToldName other = moved.otherName(found.inode(), parent, name);
@@ -135,9 +136,18 @@ final class NamespaceOperations {
                 && mayHaveMoved
                 && found.isDirectory()
                 && !other.parent().equals(parent)) {
-            moved.dropOldName(call, other, old -> isAbsent(call, old));
+            moved.dropOldName(
+                    call,
+                    other,
+                    new MovedFiles.ToldName(found.inode(), parent, name),
+                    old -> isAbsent(call, old));
         }
         return alias != null ? alias : entry(parent, name, found);
+    }
+
+    /** See {@link MovedFiles#finishDrop}. */
+    void finishDrop(Call call) {
+        moved.finishDrop(call, old -> isAbsent(call, old));
     }
 
     private boolean isAbsent(Call call, MovedFiles.ToldName link) {

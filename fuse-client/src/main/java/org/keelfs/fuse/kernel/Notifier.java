@@ -62,6 +62,9 @@ final class Notifier implements KernelCache {
     /** How long a call waits for a name to be dropped. It may have locked the directory itself. */
     private static final long DROP_TIMEOUT_MS = 200;
 
+    /** Stands for the result of a notification that has not ended yet. */
+    private static final int PENDING = 1;
+
     /**
      * Limit on concurrent refreshes. A refresh keeps its thread after it times out, and its caller
      * can point it at a hung file system by replacing the descriptor. Ordinary applications stay
@@ -218,13 +221,17 @@ final class Notifier implements KernelCache {
     }
 
     @Override
-    public void dropName(InodeId directory, Name name) {
+    public boolean dropName(InodeId directory, Name name) {
         Supplier<Integer> sending = () -> sendNames(directory, List.of(name), 0);
         Supplier<CompletableFuture<Integer>> start =
                 () ->
                         CompletableFuture.supplyAsync(sending, nameThreads)
-                                .completeOnTimeout(0, DROP_TIMEOUT_MS, TimeUnit.MILLISECONDS);
-        report(run(start), directory);
+                                .completeOnTimeout(PENDING, DROP_TIMEOUT_MS, TimeUnit.MILLISECONDS);
+        int result = run(start);
+        if (result != PENDING) {
+            report(result, directory);
+        }
+        return result != PENDING;
     }
 
     @Override

@@ -661,6 +661,21 @@ final class TwoMountsTest {
         assertTrue(Files.isDirectory(Path.of(b, spool, target, "2/input")));
     }
 
+    /** The kernel's retry walks no path, so it locks the old parent again at once. */
+    @Test
+    void aMovedDirectoryCanBeMovedBackBetweenOpenDirectories() {
+        shell(
+                        """
+                for i in 1 2 3; do
+                    mkdir -p $A/back$i/{running,todo/job/input}; exec 3<$A/back$i/running 4<$A/back$i/todo
+                    mv $B/back$i/todo/job $B/back$i/running
+                    python3 -c 'import os; os.rename("job", "2", src_dir_fd=3, dst_dir_fd=4)'
+                    test -d $B/back$i/todo/2/input
+                done
+                """)
+                .orThrow();
+    }
+
     /** Returns 1 when the rename succeeds, else 0. */
     private static int claims(Path mount, Path old, Path claimed, Random random)
             throws IOException {
