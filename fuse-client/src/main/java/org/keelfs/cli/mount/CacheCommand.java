@@ -1,7 +1,6 @@
 package org.keelfs.cli.mount;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import com.google.errorprone.annotations.FormatMethod;
 import com.google.errorprone.annotations.FormatString;
 import java.io.IOException;
@@ -21,10 +20,8 @@ import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.Progress;
 import org.keelfs.cli.session.UnitOptions;
-import org.keelfs.client.disk.CacheRequest;
 import org.keelfs.client.disk.CacheRequest.Verb;
 import org.keelfs.client.disk.CacheStatus;
-import org.keelfs.fuse.kernel.MountQuestions;
 import org.keelfs.report.Units;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -44,10 +41,7 @@ public final class CacheCommand {
     /** The state of a mount's cache, or null if it has none, or does not tell this user. */
     public static @Nullable CacheStatus statusAt(Path mountPoint) throws IOException {
         try {
-            return new ObjectMapper()
-                    .readValue(
-                            MountQuestions.askAbout(mountPoint, CacheRequest.STATUS),
-                            CacheStatus.class);
+            return CacheWalk.statusOf(mountPoint);
         } catch (FsException _) {
             return null;
         }

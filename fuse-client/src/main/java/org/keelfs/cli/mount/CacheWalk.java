@@ -54,11 +54,15 @@ final class CacheWalk {
     /** A request that fetches holds the file's lease, so it is short. */
     private static final int FETCH_BYTES = 2 << 20;
 
-    private final ObjectMapper json = new ObjectMapper();
+    private static final ObjectMapper JSON = new ObjectMapper();
+
     private final List<Path> trees;
     private final Map<Path, Boolean> reported =
             Collections.synchronizedMap(BoundedMap.fifo(10_000));
     private final Path mountPoint;
+
+    /** When the disk has last served the request of any worker. */
+    private volatile long servedNs = System.nanoTime();
 
     /**
      * The sum over all files.
@@ -107,9 +111,7 @@ final class CacheWalk {
     /** The state of the mount's cache. Throws if it has none. */
     CacheStatus status() throws IOException {
         try {
-            return json.readValue(
-                    MountQuestions.askAbout(trees.getFirst(), CacheRequest.STATUS),
-                    CacheStatus.class);
+            return statusOf(trees.getFirst());
         } catch (FsException e) {
             throw e.errno() == Errno.ENODATA || e.errno() == Errno.EOPNOTSUPP
                     ? new CliException(
@@ -118,6 +120,12 @@ final class CacheWalk {
                                     .formatted(mountPoint))
                     : new FsException(e.errno(), trees.getFirst() + ": " + e.getMessage());
         }
+    }
+
+    /** The state of the cache of a file's mount. */
+    static CacheStatus statusOf(Path file) throws IOException {
+        return JSON.readValue(
+                MountQuestions.askAbout(file, CacheRequest.STATUS), CacheStatus.class);
     }
 
     /** Empties the whole cache, and returns the space that it took. */
@@ -259,9 +267,10 @@ final class CacheWalk {
 
     /** The mount waits only briefly for its disk, so a request to a slow one is repeated. */
     private CacheRequest.Reply ask(Path file, String request) {
-        long untilNs = System.nanoTime() + PATIENCE.toNanos();
+        long beganNs = System.nanoTime();
         CacheRequest.Reply reply = askOnce(file, request);
-        while (reply.problem().equals(CacheRequest.SILENT) && System.nanoTime() - untilNs < 0) {
+        while (reply.problem().equals(CacheRequest.SILENT)
+                && System.nanoTime() - Math.max(beganNs, servedNs) < PATIENCE.toNanos()) {
             Poll.pause(Poll.INTERVAL);
             reply = askOnce(file, request);
         }
@@ -270,12 +279,13 @@ final class CacheWalk {
                     ExitCode.FAILURE,
                     "the disk cache of %s: %s".formatted(mountPoint, reply.problem()));
         }
+        servedNs = System.nanoTime();
         return reply;
     }
 
     private CacheRequest.Reply askOnce(Path file, String request) {
         try {
-            return json.readValue(MountQuestions.askAbout(file, request), CacheRequest.Reply.class);
+            return JSON.readValue(MountQuestions.askAbout(file, request), CacheRequest.Reply.class);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         } catch (FsException e) {

@@ -212,8 +212,10 @@ final class CacheDirectory {
             return false;
         }
         if (usedBytes() + needed > capacity) {
-            if (!((before != null || sector == ASKED_FOR || admits(key, sector))
-                    && shrinkTo(capacity - needed))) {
+            // A cache that is far too large shrinks in the background.
+            if (!(needed <= capacity
+                    && (before != null || sector == ASKED_FOR || admits(key, sector))
+                    && shrinkTo(Math.max(capacity, usedBytes()) - needed))) {
                 return false;
             }
             before = stat(key);
@@ -250,13 +252,21 @@ final class CacheDirectory {
     /**
      * Evicts files until the others take this much at most. Returns false if that is impossible.
      */
-    boolean shrinkTo(long bytes) throws IOException {
+    private boolean shrinkTo(long bytes) throws IOException {
         while (usedBytes() > bytes) {
-            if (!(victim() instanceof Listed file)) {
+            if (!evictOne()) {
                 return false;
             }
-            evicted.addAndGet(delete(file));
         }
+        return true;
+    }
+
+    /** Returns false if all files are pinned. */
+    boolean evictOne() throws IOException {
+        if (!(victim() instanceof Listed file)) {
+            return false;
+        }
+        evicted.addAndGet(delete(file));
         return true;
     }
 

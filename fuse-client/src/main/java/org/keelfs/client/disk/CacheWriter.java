@@ -38,7 +38,7 @@ final class CacheWriter {
 
     private static final long SILENT_NS = TimeUnit.SECONDS.toNanos(10);
 
-    /** Files are counted for so long at a time. */
+    /** Files are counted and evicted for so long at a time. */
     private static final long SCAN_NS = TimeUnit.MILLISECONDS.toNanos(250);
 
     /** Works on the directory. */
@@ -63,6 +63,7 @@ final class CacheWriter {
     private volatile Sizes sizes = new Sizes(0, 0, 0, 0);
     private volatile @Nullable Problem problem;
     private volatile long activeNs = System.nanoTime();
+    private CompletableFuture<?> settling = CompletableFuture.completedFuture(true);
 
     CacheWriter(Path root, long limitBytes, ScheduledExecutorService thread) {
         this.root = root;
@@ -105,7 +106,12 @@ final class CacheWriter {
                 while (open.scanMore() && System.nanoTime() - untilNs < 0) {
                     activeNs = System.nanoTime();
                 }
-                boolean _ = open.shrinkTo(open.capacityBytes());
+                long capacity = open.capacityBytes();
+                while (open.usedBytes() > capacity
+                        && open.evictOne()
+                        && System.nanoTime() - untilNs < 0) {
+                    activeNs = System.nanoTime();
+                }
                 sizes =
                         new Sizes(
                                 open.usedBytes(),
@@ -179,9 +185,17 @@ final class CacheWriter {
     /** Brings the sizes up to date, unless that takes more than a second. */
     void settle() {
         if (!isSilent()) {
-            var _ = submit(CacheWriter::recount);
-            briefly(this::tick);
+            briefly(beginSettling());
         }
+    }
+
+    /** Callers share one count, so that they cannot keep the thread from its writes. */
+    private synchronized CompletableFuture<?> beginSettling() {
+        if (settling.isDone()) {
+            var _ = submit(CacheWriter::recount);
+            settling = CompletableFuture.runAsync(this::tick, thread);
+        }
+        return settling;
     }
 
     private static boolean recount(CacheDirectory open) throws IOException {
@@ -192,10 +206,8 @@ final class CacheWriter {
         return true;
     }
 
-    private void briefly(Runnable step) {
-        CompletableFuture.runAsync(step, thread)
-                .completeOnTimeout(null, 1, TimeUnit.SECONDS)
-                .join();
+    private static void briefly(CompletableFuture<?> step) {
+        step.copy().completeOnTimeout(null, 1, TimeUnit.SECONDS).join();
     }
 
     private boolean isSilent() {
@@ -239,16 +251,17 @@ final class CacheWriter {
     /** Gives the waiting tasks a second, and releases the lock. */
     void close() {
         ticks.cancel(false);
-        briefly(
-                () -> {
-                    obstacle = "the mount has ended";
-                    try {
-                        if (directory instanceof CacheDirectory open) {
-                            open.close();
-                        }
-                    } catch (IOException e) {
-                        onProblem(e);
-                    }
-                });
+        briefly(CompletableFuture.runAsync(this::unlock, thread));
+    }
+
+    private void unlock() {
+        obstacle = "the mount has ended";
+        try {
+            if (directory instanceof CacheDirectory open) {
+                open.close();
+            }
+        } catch (IOException e) {
+            onProblem(e);
+        }
     }
 }

@@ -76,8 +76,8 @@ public final class DiskCache implements AutoCloseable {
     }
 
     /**
-     * Looks a run up. The future never fails, and is null for a miss. It may complete on a thread
-     * of the cache, which must not be kept waiting.
+     * Looks a run up. The future never fails, and may be null for a miss. It may complete on a
+     * thread of the cache, which must not be kept waiting.
      *
      * @param keys the file with the list, and perhaps another for the sectors that it lacks
      * @param withBytes false to learn only which sectors there are. That does not count as a use

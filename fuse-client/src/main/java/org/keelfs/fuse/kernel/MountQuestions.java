@@ -27,17 +27,15 @@ public final class MountQuestions {
      * @throws FsException if the directory does not provide it
      */
     public static String ask(Path mountPoint, String question) {
-        var answer = new byte[ANSWER_BYTES_MAX];
-        long bytes = Libc.CALLS.getxattr(bytesOf(mountPoint), question, answer, answer.length);
-        if (bytes < 0) {
-            Errno errno = Errno.of(Libc.errno());
+        try {
+            return new String(read(mountPoint, question, ANSWER_BYTES_MAX), StandardCharsets.UTF_8);
+        } catch (FsException e) {
             String why =
-                    errno == Errno.ENODATA || errno == Errno.EOPNOTSUPP
+                    e.errno() == Errno.ENODATA || e.errno() == Errno.EOPNOTSUPP
                             ? "it uses the adapter jnr, or it is a bind mount of a subdirectory; name the original mount point instead"
-                            : Libc.error();
-            throw new FsException(errno, "%s does not respond: %s".formatted(mountPoint, why));
+                            : e.getMessage();
+            throw new FsException(e.errno(), "%s does not respond: %s".formatted(mountPoint, why));
         }
-        return new String(answer, 0, (int) bytes, StandardCharsets.UTF_8);
     }
 
     /**
@@ -46,7 +44,11 @@ public final class MountQuestions {
      * @throws FsException with the errno of getxattr(2), and its text as the message
      */
     public static byte[] askAbout(Path file, String question) {
-        var answer = new byte[SHORT_BYTES_MAX];
+        return read(file, question, SHORT_BYTES_MAX);
+    }
+
+    private static byte[] read(Path file, String question, int bytesMax) {
+        var answer = new byte[bytesMax];
         long bytes = Libc.CALLS.getxattr(bytesOf(file), question, answer, answer.length);
         if (bytes < 0) {
             throw new FsException(Errno.of(Libc.errno()), Libc.error());

@@ -32,7 +32,11 @@ class CacheDirectoryTest {
 
     @BeforeEach
     void open() throws IOException {
-        directory = new CacheDirectory(parent.resolve("volume"), FILES * SPACE);
+        open(FILES);
+    }
+
+    private void open(int files) throws IOException {
+        directory = new CacheDirectory(parent.resolve("volume"), files * SPACE);
         assertTrue(directory.tryLock());
         while (directory.scanMore()) {
             assertTrue(directory.mayHave(key(1)));
@@ -135,6 +139,15 @@ class CacheDirectoryTest {
     }
 
     @Test
+    void aWriteToACacheThatIsFarTooLargeEvictsOnlyItsOwnSize() throws IOException {
+        assertEquals(0, pass(0, FILES));
+        directory.close();
+        open(FILES / 10);
+        assertTrue(add(FILES, true));
+        assertEquals(SPACE, directory.evictedBytes());
+    }
+
+    @Test
     void filesOfOthersAreNeitherCountedNorDeleted() throws IOException {
         assertTrue(add(1, false));
         Path foreign = Files.writeString(directory.path(key(1)).resolveSibling("notes"), "mine");
@@ -142,7 +155,8 @@ class CacheDirectoryTest {
         open();
         assertEquals(SPACE, directory.usedBytes());
         assertFalse(directory.mayHave(key(2)));
-        assertTrue(directory.shrinkTo(0));
+        assertTrue(directory.evictOne());
+        assertFalse(directory.evictOne());
         assertFalse(has(1));
         assertTrue(Files.exists(foreign));
     }
