@@ -171,6 +171,16 @@ absent_mount() {
     is "$(second get /file - --volume "$N" | xargs)" 'one two'
 }
 
+absent_reader() {
+    begin; echo one >new; first put new /file --volume "$N"; is "$(<a/file)" one; run_mirror; reports first holds
+    mapfile -t paused < <(echo "$mounter"; pgrep -P "$mounter")
+    kill -STOP "${paused[@]}"
+    echo two >new; first put new /file --volume "$N"; is "$(suspensions)" 1
+    local stopped; stopped=$(date +%s%3N)
+    await '(($(field holdsMs) > stopped))'
+    kill -CONT "${paused[@]}"
+}
+
 slow_source() {
     begin; echo one >a/file; run_mirror; reports first holds
     second mirror promote "$N"; reports first '<- .* holds'

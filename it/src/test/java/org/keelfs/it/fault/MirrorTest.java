@@ -80,6 +80,11 @@ final class MirrorTest {
     }
 
     @Test
+    void aSuspendedMountThatOnlyReadDoesNotAgeTheCopy() {
+        run("absent_reader");
+    }
+
+    @Test
     void aPlannedSwitchWaitsForASlowSourceButNotForALostOne() {
         run("slow_source");
     }

@@ -3,6 +3,7 @@ package org.keelfs.metadata.mirror;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -16,6 +17,7 @@ import org.keelfs.metadata.users.Accounts;
 import org.keelfs.metadata.users.MirrorRows;
 import org.keelfs.metadata.users.MirrorSessions;
 import org.keelfs.metadata.users.Narrowings;
+import org.keelfs.model.SessionId;
 import org.keelfs.report.MirrorReport;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcRequest;
@@ -105,7 +107,10 @@ public record MirrorService(
                         .setStatus(MirrorRows.status(request.getVolume(), state, nowMs()));
         if (request.hasReadPolicy()) {
             reply.setPolicy(context.log().<MirrorPolicy>read(tables -> policyOf(tables, volume)))
-                    .setMessage(suspension(sessions.others(volume)));
+                    .setMessage(
+                            suspension(
+                                    sessions.others(volume),
+                                    sessions.leases().table()::withholdsChanges));
         }
         if (request.hasRemove()) {
             reply.addAllAgents(
@@ -127,9 +132,9 @@ public record MirrorService(
     }
 
     /** Says which of these sessions cannot be asked for its changes, or returns an empty string. */
-    private String suspension(List<Session> writers) {
+    private static String suspension(List<Session> writers, Predicate<SessionId> isAbsent) {
         return writers.stream()
-                .filter(each -> sessions.leases().table().isSuspended(each.id()))
+                .filter(each -> isAbsent.test(each.id()))
                 .findFirst()
                 .map(
                         each ->
@@ -149,7 +154,7 @@ public record MirrorService(
     private CompletableFuture<MirrorState> afterWriters(
             int volume, Supplier<CompletableFuture<MirrorState>> step) {
         List<Session> asked = sessions.others(volume);
-        String suspension = suspension(asked);
+        String suspension = suspension(asked, sessions.leases().table()::isSuspended);
         FsException.require(suspension.isEmpty(), Errno.EBUSY, suspension);
         // The first step fails before any mount has lost a permission, if one of them cannot store.
         return snapshots

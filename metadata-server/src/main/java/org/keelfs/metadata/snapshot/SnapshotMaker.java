@@ -171,6 +171,12 @@ public final class SnapshotMaker {
                                                 Stream.concat(
                                                                 unsynced.stream(),
                                                                 suspended(volume)
+                                                                        .filter(
+                                                                                each ->
+                                                                                        leases
+                                                                                                .withholdsChanges(
+                                                                                                        each
+                                                                                                                .id()))
                                                                         .map(Session::description))
                                                         .toList()),
                                 context.executor())

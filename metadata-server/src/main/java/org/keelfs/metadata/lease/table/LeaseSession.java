@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.lease.LeaseMode;
+import org.keelfs.model.InodeId;
 import org.keelfs.model.Leasable;
 import org.keelfs.model.SessionId;
 
@@ -75,6 +76,16 @@ final class LeaseSession {
     /** Number of leases that are not recalled. */
     int kept() {
         return leases.size() - recalled.size();
+    }
+
+    /** Whether the session holds a lease under which it may change an inode. */
+    boolean mayWrite() {
+        return leases.values().stream()
+                .anyMatch(
+                        lease ->
+                                lease.object instanceof InodeId
+                                        && (lease.mode == LeaseMode.WRITE
+                                                || lease.mode == LeaseMode.DIRECT));
     }
 
     boolean isOver() {

@@ -672,6 +672,13 @@ public final class LeaseTable {
         return sessions.get(id) instanceof LeaseSession s && s.isAt(Suspension.Stage.SUSPENDED);
     }
 
+    /** Whether the session is suspended, and may have changes that it has not stored. */
+    public boolean withholdsChanges(SessionId id) {
+        return sessions.get(id) instanceof LeaseSession s
+                && s.isAt(Suspension.Stage.SUSPENDED)
+                && s.suspension.mayHaveChanges;
+    }
+
     /** Whether any session is between the start of its suspension and the end of its resumption. */
     public boolean isAnySuspended() {
         return sessions.values().stream()
@@ -719,6 +726,7 @@ public final class LeaseTable {
             return;
         }
         s.suspension.stage = Suspension.Stage.SUSPENDED;
+        s.suspension.mayHaveChanges |= s.reclaiming || s.mayWrite();
         s.suspension.epoch = epoch;
         s.suspension.incarnation = incarnation;
         s.suspension.expiresNs = nowNs + config.evictAfterNs() - ageNs;
@@ -755,6 +763,7 @@ public final class LeaseTable {
     public void onResumed(SessionId id, long nowNs) {
         if (sessions.get(id) instanceof LeaseSession s) {
             s.suspension.stage = Suspension.Stage.NONE;
+            s.suspension.mayHaveChanges = false;
             s.heardNs = nowNs;
             s.progress.atNs = nowNs;
         }

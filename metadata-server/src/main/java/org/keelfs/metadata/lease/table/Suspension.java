@@ -25,4 +25,7 @@ final class Suspension {
     long incarnation;
 
     long expiresNs;
+
+    /** False if the session had no lease under which it could change anything. */
+    boolean mayHaveChanges;
 }

@@ -461,6 +461,24 @@ class LeaseTableTest {
         }
 
         @Test
+        void aSuspendedSessionWithholdsChangesOnlyIfItCouldWrite() {
+            open(A, B, C);
+            ask(A, LeaseNeed.write(FILE));
+            ask(B, LeaseNeed.read(DIRECTORY));
+            table.onSuspended(A, 5, 5, 0, now, out);
+            table.onSuspended(B, 6, 6, 0, now, out);
+            ask(C, LeaseNeed.write(FILE));
+            assertEquals(LeaseMode.NONE, table.held(A, FILE).mode());
+            assertTrue(table.withholdsChanges(A));
+            assertFalse(table.withholdsChanges(B));
+
+            table = new LeaseTable(CONFIG, 100, () -> 0);
+            table.onRestart(Map.of(B, 30 * SECOND), now);
+            table.onSuspended(B, 6, 0, 0, now, out);
+            assertTrue(table.withholdsChanges(B), "the new leader knows none of its leases");
+        }
+
+        @Test
         void aHolderThatRenewsWithoutProgressIsEvicted() {
             open(A, B);
             ask(A, LeaseNeed.write(FILE));
