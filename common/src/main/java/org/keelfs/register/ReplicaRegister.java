@@ -40,6 +40,13 @@ public class ReplicaRegister<R> {
         this.table = table;
     }
 
+    /** Whether a request is a write of an epoch that is over, so that it will store nothing. */
+    public boolean isStaleWrite(RegisterRequest request) {
+        var state = table.state(request.chunk());
+        return request instanceof Write
+                && (state == null ? request.epoch() <= table.floor() : fenced(request, state));
+    }
+
     /** Handles one request. It gets exactly one reply, now or later. */
     public void onRequest(
             R token, RegisterRequest request, Membership membership, ReplicaEffects<R> out) {
