@@ -52,9 +52,10 @@ public final class ClusterCommand {
         @Option(
                 names = "--node",
                 paramLabel = "DIR[:CLASS]",
+                converter = NodeDisk.Converter.class,
                 description =
                         "Runs a storage node on this disk, in DIR/keelfs; may be repeated. CLASS is nvme, ssd, hdd or none; default: ssd or hdd, as the kernel reports.")
-        List<Path> nodes = new ArrayList<>();
+        List<NodeDisk> nodes = new ArrayList<>();
 
         @Option(
                 names = "--rack",
@@ -68,12 +69,8 @@ public final class ClusterCommand {
         /** A node with a longer name could not register (metadata.proto). */
         private static final int RACK_BYTES_MAX = 255;
 
-        List<NodeDisk> nodeDisks() {
-            return nodes.stream().map(NodeDisk::parse).toList();
-        }
-
         List<Path> disks() {
-            return nodeDisks().stream().map(NodeDisk::directory).toList();
+            return nodes.stream().map(NodeDisk::directory).toList();
         }
 
         /** The argument that a suggested command needs in order to use the same directory. */

@@ -222,7 +222,7 @@ final class ClusterCreate implements Callable<Integer> {
         issue(authority, "admin", Role.ADMIN);
         files.admin("admin", server);
         String hostname = ThisHost.name();
-        for (NodeDisk each : options.nodeDisks()) {
+        for (NodeDisk each : options.nodes) {
             Path disk = each.directory();
             if (files.nodeOn(disk) != null) {
                 each.onKnown();

@@ -239,7 +239,7 @@ final class ClusterJoin implements Callable<Integer> {
                                 "the certificates are stored first; then run the same command again, for the steps that are left",
                                 CERTIFICATE_GRACE)) {
             List<NodeDisk> fresh = new ArrayList<>();
-            for (NodeDisk disk : options.nodeDisks()) {
+            for (NodeDisk disk : options.nodes) {
                 if (files.nodeOn(disk.directory()) == null) {
                     fresh.add(disk);
                 } else {

@@ -4,11 +4,9 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.cli.output.CliException;
-import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.session.UnitOptions;
 import org.keelfs.model.DiskClass;
-import picocli.CommandLine.TypeConversionException;
+import picocli.CommandLine.ITypeConverter;
 
 /**
  * The value of {@code --node}: a directory, and perhaps a disk class after a colon.
@@ -17,20 +15,17 @@ import picocli.CommandLine.TypeConversionException;
  */
 record NodeDisk(Path directory, @Nullable DiskClass given) {
     /** Parses the option. A directory whose own name has a colon is taken as it is. */
-    static NodeDisk parse(Path argument) {
-        String text = argument.toString();
-        int colon = text.lastIndexOf(':');
-        if (colon <= 0
-                || Files.isDirectory(argument)
-                || !Files.isDirectory(Path.of(text.substring(0, colon)))) {
-            return new NodeDisk(argument, null);
-        }
-        try {
-            return new NodeDisk(
-                    Path.of(text.substring(0, colon)),
-                    new UnitOptions.ClassConverter().convert(text.substring(colon + 1)));
-        } catch (TypeConversionException e) {
-            throw new CliException(ExitCode.USAGE, "--node " + text + ": " + e.getMessage());
+    static final class Converter implements ITypeConverter<NodeDisk> {
+        @Override
+        public NodeDisk convert(String text) {
+            int colon = text.lastIndexOf(':');
+            Path whole = Path.of(text);
+            Path before = Path.of(text.substring(0, Math.max(0, colon)));
+            return colon <= 0 || Files.isDirectory(whole) || !Files.isDirectory(before)
+                    ? new NodeDisk(whole, null)
+                    : new NodeDisk(
+                            before,
+                            new UnitOptions.ClassConverter().convert(text.substring(colon + 1)));
         }
     }
 
