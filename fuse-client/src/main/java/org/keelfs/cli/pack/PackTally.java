@@ -30,6 +30,7 @@ final class PackTally {
     /**
      * The result of a run. The field names are part of the JSON output.
      *
+     * @param reclassifiedChunks those already packed chunks that now move to another disk class
      * @param dataBytes size of the chunks that this run has packed or deduplicated
      * @param storedBytes size of the fragments that this run has written
      * @param warmFiles files that changed more recently than their rule's minimum age
@@ -44,6 +45,7 @@ final class PackTally {
             long packedChunks,
             long deduplicatedChunks,
             long alreadyPackedChunks,
+            long reclassifiedChunks,
             long dataBytes,
             long storedBytes,
             long warmFiles,
@@ -76,6 +78,13 @@ final class PackTally {
                                     alreadyPackedChunks,
                                     Units.bytes(dataBytes),
                                     Units.bytes(storedBytes));
+            if (reclassifiedChunks > 0) {
+                done +=
+                        "%n%s to the class of %s rule"
+                                .formatted(
+                                        Plural.of(reclassifiedChunks, "pack moves", "packs move"),
+                                        Plural.form(reclassifiedChunks, "its", "their"));
+            }
             if (warmFiles + smallFiles > 0) {
                 done +=
                         "%nfiles not due: %d changed within --after, %d smaller than --min-size"
@@ -120,10 +129,12 @@ final class PackTally {
     }
 
     synchronized RunSummary summary() {
+        long reclassified = chunks.getOrDefault(PackResult.Fate.RECLASSIFIED, 0L);
         return new RunSummary(
                 chunks.getOrDefault(PackResult.Fate.PACKED, 0L),
                 chunks.getOrDefault(PackResult.Fate.DEDUPLICATED, 0L),
-                chunks.getOrDefault(PackResult.Fate.ALREADY_PACKED, 0L),
+                chunks.getOrDefault(PackResult.Fate.ALREADY_PACKED, 0L) + reclassified,
+                reclassified,
                 dataBytes,
                 storedBytes,
                 files.getOrDefault(Omission.WARM, 0L),

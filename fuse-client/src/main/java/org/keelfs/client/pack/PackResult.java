@@ -15,6 +15,8 @@ public record PackResult(Fate fate, long dataBytes, long storedBytes) {
         DEDUPLICATED,
         /** It was packed before. */
         ALREADY_PACKED,
+        /** It was packed before, and its pack now moves to another disk class. */
+        RECLASSIFIED,
         /** It has too little data, or does not exist. */
         TOO_SMALL
     }

@@ -214,8 +214,9 @@ public final class Packer implements AutoCloseable {
                 () -> {
                     Found found = find(call, inode, index, ChunkIo.Use.FREEZE);
                     try {
-                        if (found.answer.chunk() == null && found.answer.pack() != 0) {
-                            reclassify(found, options.diskClass());
+                        if (found.answer.chunk() == null
+                                && reclassify(found, options.diskClass())) {
+                            return PackResult.unchanged(Fate.RECLASSIFIED);
                         }
                         return found.answer.chunk() instanceof OpenChunk chunk
                                 ? pack(chunk, options, image)
@@ -233,18 +234,16 @@ public final class Packer implements AutoCloseable {
                 });
     }
 
-    /** Gives an existing pack the class of its rule. The servers then move its fragments. */
-    private void reclassify(Found found, DiskClass wanted) {
+    /**
+     * Gives an existing pack the class of its rule, and returns whether it had another one. The
+     * servers then move its fragments.
+     */
+    private boolean reclassify(Found found, DiskClass wanted) {
         long pack = found.answer.pack();
-        if (wanted != DiskClass.NONE) {
-            var _ =
-                    PackReader.granted(
-                            calls.begin(
-                                    request(found.at)
-                                            .setReclassify(pack)
-                                            .setDiskClass(wanted.field())
-                                            .build()));
-        }
+        var request = request(found.at).setReclassify(pack).setDiskClass(wanted.field());
+        return pack != 0
+                && wanted != DiskClass.NONE
+                && PackReader.granted(calls.begin(request.build())).getReclassified();
     }
 
     /**

@@ -58,7 +58,7 @@ public record PackService(SessionGate gate, SessionService sessions, Packing pac
                 Rpcs.BEGIN_PACK,
                 () -> {
                     if (request.getOnlyCheck()) {
-                        packing.requireNodes(session.volume(), request);
+                        packing.requireNodes(session.volume(), session.privileges(), request);
                         return CompletableFuture.completedFuture(PackGrant.getDefaultInstance());
                     }
                     return packing.begin(allowed(session, at, Use.WRITE), at, request);

@@ -35,6 +35,7 @@ import org.keelfs.model.FileSize;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.SectorRun;
 import org.keelfs.model.SessionId;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.namespace.Packs;
 import org.keelfs.namespace.Restores;
 import org.keelfs.schema.Counter;
@@ -127,13 +128,15 @@ public final class Packing {
      * Handles a BEGIN_PACK that only checks. EBUSY means that the nodes suffice, and only a pending
      * restore is in the way.
      */
-    public void requireNodes(int volume, BeginPackRequest request) {
-        var _ =
-                place(
-                        PackCodec.decode(request.getForm()).code(),
-                        classes(volume, request),
-                        true,
-                        0);
+    public void requireNodes(int volume, SessionPrivileges privileges, BeginPackRequest request) {
+        DiskClass wanted = DiskClass.parse(request.getDiskClass());
+        VolumeClasses classes = classes(volume, privileges, wanted);
+        FsException.require(
+                wanted == DiskClass.NONE || wanted == classes.main(),
+                Errno.EPERM,
+                "only the role root packs on class %s, because the volume has class %s"
+                        .formatted(wanted, classes.main()));
+        var _ = place(PackCodec.decode(request.getForm()).code(), classes, true, 0);
         PackRules.requireNoRestore(log.read(Restores::isPending));
     }
 
@@ -141,15 +144,19 @@ public final class Packing {
         return nodes.placement().choose(code, classes, strict, seed, context.clock().nanoTime());
     }
 
-    /** The class that a packer asks for, or else those of its volume. */
-    private VolumeClasses classes(int volume, BeginPackRequest request) {
-        DiskClass wanted = DiskClass.parse(request.getDiskClass());
+    /** The class that a packer asks for and may have, or else those of its volume. */
+    private VolumeClasses classes(int volume, SessionPrivileges privileges, DiskClass wanted) {
         return log.read(
                 tables -> {
-                    if (wanted == DiskClass.NONE) {
-                        return tables.volume(volume) instanceof VolumeRow row
-                                ? row.classes()
-                                : VolumeClasses.NONE;
+                    VolumeClasses own =
+                            tables.volume(volume) instanceof VolumeRow row
+                                    ? row.classes()
+                                    : VolumeClasses.NONE;
+                    // A user must not fill fast disks that the administrator keeps for others.
+                    DiskClass fastest = own.main() == DiskClass.NONE ? DiskClass.HDD : own.main();
+                    if (wanted == DiskClass.NONE
+                            || (privileges.isUnprivileged() && wanted.compareTo(fastest) < 0)) {
+                        return own;
                     }
                     MetadataFormat.requireDiskClasses(tables);
                     return VolumeClasses.of(wanted);
@@ -179,7 +186,7 @@ public final class Packing {
                         tables.packs().putPack(row.withClass(wanted));
                         tables.putCounter(Counter.DISK_CLASSES, 1);
                     }
-                    return PackGrant.getDefaultInstance();
+                    return PackGrant.newBuilder().setReclassified(true).build();
                 });
     }
 
@@ -190,9 +197,13 @@ public final class Packing {
             return CompletableFuture.completedFuture(
                     grant(asker, draft(asker, at, request.getRenew())));
         }
-        VolumeClasses classes = classes(asker.volume(), request);
+        DiskClass wanted = DiskClass.parse(request.getDiskClass());
+        VolumeClasses classes = classes(asker.volume(), asker.privileges(), wanted);
         if (request.getReclassify() != 0) {
-            return reclassify(at, request.getReclassify(), classes.main());
+            return reclassify(
+                    at,
+                    request.getReclassify(),
+                    wanted == classes.main() ? wanted : DiskClass.NONE);
         }
         ChunkId chunk = request.getChunk() == 0 ? null : new ChunkId(request.getChunk());
         PackForm form = scoped(asker, PackCodec.decode(request.getForm()));
