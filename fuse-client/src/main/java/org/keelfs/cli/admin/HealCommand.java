@@ -8,6 +8,7 @@ import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.session.AdminOptions;
 import org.keelfs.cli.session.UnitOptions;
+import org.keelfs.report.ClassReport;
 import org.keelfs.report.ClusterHealth;
 import org.keelfs.report.Units;
 import org.keelfs.rpc.Rpcs;
@@ -91,11 +92,26 @@ public final class HealCommand implements Callable<Integer> {
                 System.out.println(health.replicas());
                 System.out.printf(
                         "%s; %s (%s) healed, %d in progress, rate limit %s/s per node%n",
-                        status.getHealingMs() == 0 ? "healing is idle" : health.healing(),
+                        status.getHealingMs() != 0 || status.getHealingPaused()
+                                ? health.healing()
+                                : status.getHealingChunks() == 0
+                                        ? "healing is idle"
+                                        : "chunks are moving",
                         Plural.of(status.getHealedChunks(), "chunk"),
                         Units.bytes(status.getHealedBytes()),
                         status.getHealingChunks(),
                         Units.bytes(status.getHealingBytesPerSecond()));
+                for (var each : status.getClassesList()) {
+                    if (each.getMisplaced().getChunks() > 0) {
+                        System.out.printf(
+                                "%s to move to class %s%n",
+                                Plural.of(
+                                        each.getMisplaced().getChunks(),
+                                        "chunk has",
+                                        "chunks have"),
+                                ClassReport.name(each.getName()));
+                    }
+                }
                 return code;
             }
         }
