@@ -6,7 +6,7 @@ import org.keelfs.model.DiskClass;
  * The disk classes on which a volume keeps its chunks.
  *
  * @param main for its replicas; NONE for all nodes
- * @param overflow for new chunks while the main class is full; NONE if they fail with ENOSPC
+ * @param overflow for chunks while the main class is nearly full; NONE if writes fail with ENOSPC
  * @param snapshots for chunks that only snapshots use; NONE if they stay on the main class
  */
 public record VolumeClasses(DiskClass main, DiskClass overflow, DiskClass snapshots) {

@@ -38,7 +38,7 @@ final class ClassChange {
             paramLabel = "CLASS",
             converter = UnitOptions.ClassConverter.class,
             description =
-                    "Class for new chunks while its class is full. With none, writes then fail with ENOSPC.")
+                    "Class for its chunks while its own is nearly full. With none, writes then fail with ENOSPC.")
     @Nullable DiskClass overflow;
 
     @Option(

@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.keelfs.it.system.host.VirtualTime.MS;
 import static org.keelfs.it.system.host.VirtualTime.S;
 
+import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.SplittableRandom;
 import java.util.regex.Pattern;
@@ -202,6 +203,77 @@ final class DiskClassScenesTest {
         assertFiles(MountShell.on(run, 2), 15);
     }
 
+    private static void setFreeOfSsds(Simulation run, long bytes) {
+        for (int i = 1; i <= 3; i++) {
+            node(run, i).host().disk().setFreeBytes(bytes);
+        }
+    }
+
+    @Scene(QUIET)
+    void existingChunksOverflowAndComeBackOnce(Simulation run) {
+        SimulatedCluster cluster = run.cluster();
+        cluster.require("volume set main --class ssd");
+        var shell = MountShell.on(run, 1);
+        writeFiles(shell, 0, 10);
+        cluster.require("snapshot create first");
+        shell.write("f0", 0, contents(0));
+        long total = cluster.status().getNodes(0).getTotalBytes();
+        setFreeOfSsds(run, total / 50);
+        VirtualTime.sleep(30 * S);
+        awaitStored(run, 33, 0);
+
+        setFreeOfSsds(run, total / 25);
+        VirtualTime.sleep(2 * S);
+        cluster.require("volume set main --overflow hdd");
+        VirtualTime.sleep(30 * S);
+        awaitStored(run, 33, 0);
+
+        setFreeOfSsds(run, 200L * MountShell.MIB);
+        awaitStored(run, 0, 33);
+        byte[] longer = MountShell.bytes(1, MountShell.MIB);
+        shell.write("f0", 0, longer);
+        setFreeOfSsds(run, total / 25);
+        for (int i = 0; i < 30; i++) {
+            assertEquals(0, stored(cluster.status(), "ssd"));
+            VirtualTime.sleep(S);
+        }
+
+        setFreeOfSsds(run, VirtualDisk.PLENTY_BYTES);
+        awaitStored(run, 33, 0);
+        assertArrayEquals(longer, MountShell.on(run, 2).read("f0"));
+        assertArrayEquals(contents(0), MountShell.on(run, 2).read(".snapshots/first/f0"));
+    }
+
+    @Scene(QUIET)
+    void aVolumeWithoutAClassIsRebalancedAcrossClasses(Simulation run) {
+        SimulatedCluster cluster = run.cluster();
+        cluster.require("volume set main --class ssd");
+        var shell = MountShell.on(run, 1);
+        writeFiles(shell, 0, 10);
+        cluster.require("snapshot create first");
+        shell.write("f0", 0, contents(0));
+        // The chunks of this volume are on the same three nodes, and have to stay there.
+        Path password = cluster.files().password();
+        cluster.require("volume create fast --class ssd --password-file " + password);
+        cluster.require("put --volume fast " + password + " /stays");
+        cluster.require("volume set main --class none");
+        byte[] cold = MountShell.bytes(7, MountShell.MIB);
+        shell.write("cold", 0, cold);
+        cluster.require("pack run /cold --parity 2+1");
+        assertSays(run, "layout /cold", "node\\d:ssd");
+
+        setFreeOfSsds(run, VirtualDisk.PLENTY_BYTES / 2);
+        awaitStored(run, 3, 36);
+        for (int i = 0; i < 30; i++) {
+            assertEquals(3, stored(cluster.status(), "ssd"));
+            VirtualTime.sleep(S);
+        }
+        assertSays(run, "layout --volume fast /stays", "(node\\d:ssd,?){3}");
+        cluster.require("volume remove fast --yes");
+        assertFiles(MountShell.on(run, 2), 10);
+        assertArrayEquals(cold, MountShell.on(run, 2).read("cold"));
+    }
+
     @Scene(HOSTS + " servers=3")
     void aChangeEndsByItselfAfterAHundredKills(Simulation run) {
         SimulatedCluster cluster = run.cluster();
@@ -302,7 +374,8 @@ final class DiskClassScenesTest {
                 "pack rule / --after 0s --parity 2+1 --class hdd",
                 "survives the loss of only one");
         assertSays(run, "pack rule list", "hdd");
-        cluster.require("pack run /");
+        assertSays(run, "pack run /", "1 chunk packed, .*\n1 pack moves to the class of its rule");
+        assertFalse(cluster.require("pack run /").contains("to the class"));
         awaitStored(run, 3, 6);
         shell.write("cold", 0, Arrays.copyOf(cold, 10));
         assertSays(run, "layout /cold", "(node\\d:ssd,?){3} over (node\\d:hdd,?){3}");
@@ -313,6 +386,35 @@ final class DiskClassScenesTest {
         awaitStored(run, 6, 6);
         assertArrayEquals(cold, MountShell.on(run, 2).read("older"));
         assertArrayEquals(cold, MountShell.on(run, 2).read("cold"));
+    }
+
+    @Scene(QUIET + " private=1")
+    void aUserCannotPackOnAFasterClass(Simulation run) {
+        SimulatedCluster cluster = run.cluster();
+        MountShell.on(run, 1).write("cold", 0, MountShell.bytes(7, MountShell.MIB));
+        assertRefused(run, "pack run / --parity 2+1 --class ssd", "only the role root");
+        cluster.require("volume set main --class hdd");
+        assertRefused(run, "pack run / --parity 2+1 --class ssd", "only the role root");
+        cluster.require("volume set main --class ssd");
+        cluster.require("pack run / --parity 2+1 --class ssd");
+        awaitStored(run, 3, 0);
+        cluster.require("pack run / --parity 2+1 --class hdd");
+        awaitStored(run, 0, 3);
+    }
+
+    @Scene(QUIET)
+    void aPausedChangeWaitsAndSaysSo(Simulation run) {
+        SimulatedCluster cluster = run.cluster();
+        cluster.require("volume set main --class hdd");
+        writeFiles(MountShell.on(run, 1), 0, 5);
+        cluster.require("heal pause");
+        cluster.require("volume set main --class ssd --no-wait");
+        VirtualTime.sleep(10 * S);
+        assertSays(run, "heal status", "healing is paused; .*\n5 chunks have to move to class ssd");
+        awaitStored(run, 0, 15);
+        cluster.require("heal resume");
+        awaitStored(run, 15, 0);
+        assertFalse(cluster.require("heal status").contains("to move"));
     }
 
     /** The run ends with a restore of the backup, all of whose replicas have moved since. */

@@ -17,6 +17,7 @@ import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.metadata.placement.Candidate;
+import org.keelfs.metadata.placement.Crossings;
 import org.keelfs.metadata.placement.FragmentChooser;
 import org.keelfs.metadata.placement.MoveChooser;
 import org.keelfs.model.ChunkId;
@@ -33,8 +34,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Searches again and again for data that is not on its disk class, and supplies it to the {@link
  * Healer}. One mechanism thus serves a new class of a volume or a node, an overflow, healing on
- * another class, and chunks that only snapshots still use. Nothing is stored, so a new leader
- * starts over. Confined to the service's executor.
+ * another class, and chunks that only snapshots still use. The same search finds the {@link
+ * Crossings}. Nothing is stored, so a new leader starts over. Confined to the service's executor.
  */
 public final class ClassMoves {
     private static final Logger LOG = LoggerFactory.getLogger(ClassMoves.class);
@@ -58,6 +59,7 @@ public final class ClassMoves {
     private final NodeTable nodes;
     private final PackHealer packs;
     private final Predicate<ChunkId> isMoving;
+    private final Runnable onCrossings;
 
     /** The chunks that the healer has taken. */
     private final Map<ChunkId, ClassPass.Misplaced> taken = new HashMap<>();
@@ -71,16 +73,19 @@ public final class ClassMoves {
 
     /**
      * @param isMoving whether the move of a chunk runs, or waits for its turn
+     * @param onCrossings called when a pass has found chunks to rebalance
      */
     ClassMoves(
             ServiceContext context,
             NodeTable nodes,
             PackHealer packs,
-            Predicate<ChunkId> isMoving) {
+            Predicate<ChunkId> isMoving,
+            Runnable onCrossings) {
         this.context = context;
         this.nodes = nodes;
         this.packs = packs;
         this.isMoving = isMoving;
+        this.onCrossings = onCrossings;
         this.lookNs = context.clock().nanoTime();
         this.dueNs = lookNs;
     }
@@ -100,7 +105,8 @@ public final class ClassMoves {
         lookNs = beganNs + LOOK_NS;
         Settings settings = settings();
         if (!settings.equals(searched)) {
-            pass.listed.clear();
+            pass = new ClassPass();
+            searched = null;
         } else if (hasNext() || beganNs - dueNs < 0) {
             return;
         }
@@ -143,6 +149,9 @@ public final class ClassMoves {
         searched = settings;
         failed.clear();
         packs.onMisplaced(found.packs);
+        if (!found.crossings.isEmpty()) {
+            onCrossings.run();
+        }
         dueNs =
                 beganNs
                         + (hasNext() || !found.packs.isEmpty()
@@ -157,13 +166,13 @@ public final class ClassMoves {
 
     private Map<Integer, VolumeRow> volumes() {
         return context.log().read(Tables::volumes).stream()
-                .filter(volume -> !volume.classes().equals(VolumeClasses.NONE))
                 .collect(Collectors.toMap(VolumeRow::id, volume -> volume));
     }
 
     private Settings settings() {
         var settings = new Settings(new HashMap<>(), new HashMap<>());
         volumes().forEach((id, volume) -> settings.volumes.put(id, volume.classes()));
+        settings.volumes.values().removeIf(VolumeClasses.NONE::equals);
         nodes.all().forEach(node -> settings.nodes.put(node.row().id(), node.row().diskClass()));
         return settings;
     }
@@ -198,6 +207,10 @@ public final class ClassMoves {
         return read(tables -> ClassPass.ofChunks(tables, input)::ofClass, readers);
     }
 
+    Crossings crossings() {
+        return pass.crossings;
+    }
+
     boolean hasNext() {
         return !pass.listed.isEmpty();
     }
@@ -209,11 +222,9 @@ public final class ClassMoves {
         return next.chunk();
     }
 
-    /** The class on which a taken chunk belongs. For any other chunk, that is NONE. */
-    DiskClass wanted(ChunkId chunk) {
-        return taken.get(chunk) instanceof ClassPass.Misplaced each
-                ? each.wanted()
-                : DiskClass.NONE;
+    /** What the pass has found about a taken chunk, or null for any other chunk. */
+    ClassPass.@Nullable Misplaced taken(ChunkId chunk) {
+        return taken.get(chunk);
     }
 
     /**

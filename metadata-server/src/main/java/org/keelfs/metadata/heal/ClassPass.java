@@ -1,7 +1,6 @@
 package org.keelfs.metadata.heal;
 
 import java.util.ArrayDeque;
-import java.util.BitSet;
 import java.util.Deque;
 import java.util.EnumMap;
 import java.util.HashMap;
@@ -14,7 +13,9 @@ import java.util.concurrent.CancellationException;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Pages;
 import org.keelfs.metadata.namespace.ChunkWalk;
+import org.keelfs.metadata.placement.Crossings;
 import org.keelfs.metadata.placement.FragmentChooser;
+import org.keelfs.metadata.placement.IdSet;
 import org.keelfs.metadata.placement.MoveChooser;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.ChunkPosition;
@@ -28,13 +29,14 @@ import org.keelfs.schema.InodeRow;
 import org.keelfs.schema.PackRow;
 import org.keelfs.schema.SnapshotRow;
 import org.keelfs.schema.Tables;
+import org.keelfs.schema.VolumeClasses;
 import org.keelfs.schema.VolumeRow;
 import org.keelfs.wire.proto.VolumesProto.ClassProgress;
 
 /**
  * One search for the chunks and the erasure-coded chunks (packs) that are not on their disk class,
- * in one state of the tables. The search is needed because a chunk's row does not name its volume.
- * Used by one thread at a time.
+ * or that rebalancing may take to another one, in one state of the tables. The search is needed
+ * because a chunk's row does not name its volume. Used by one thread at a time.
  */
 final class ClassPass {
     /**
@@ -53,7 +55,7 @@ final class ClassPass {
      *
      * @param bytes estimated size of one replica
      */
-    record Misplaced(ChunkId chunk, int volume, DiskClass wanted, long bytes) {}
+    record Misplaced(ChunkId chunk, VolumeRow volume, DiskClass wanted, long bytes) {}
 
     /**
      * What a pass goes by, besides the tables.
@@ -67,28 +69,7 @@ final class ClassPass {
             Set<NodeId> maintained,
             Set<ChunkId> failed) {}
 
-    private record Wish(ReplicaSet replicas, DiskClass wanted) {}
-
-    /** A set of ids. They are allocated in sequence, so each takes little more than a bit. */
-    private static final class IdSet {
-        private static final int PAGE_BITS = 12;
-        private final Map<Long, BitSet> pages = new HashMap<>();
-
-        /** Returns whether the id is new. */
-        boolean add(long id) {
-            boolean isNew = !contains(id);
-            pages.computeIfAbsent(id >>> PAGE_BITS, _ -> new BitSet()).set(bit(id));
-            return isNew;
-        }
-
-        boolean contains(long id) {
-            return pages.get(id >>> PAGE_BITS) instanceof BitSet page && page.get(bit(id));
-        }
-
-        private static int bit(long id) {
-            return (int) (id & ((1 << PAGE_BITS) - 1));
-        }
-    }
+    private record Wish(ReplicaSet replicas, VolumeClasses classes, DiskClass wanted) {}
 
     /** The chunks that can move. */
     final Deque<Misplaced> listed = new ArrayDeque<>();
@@ -96,15 +77,15 @@ final class ClassPass {
     /** The packs that can move. */
     final Set<Long> packs = new LinkedHashSet<>();
 
+    final Crossings crossings = new Crossings();
+
     private final Map<Integer, ClassProgress.Builder> byVolume = new HashMap<>();
     private final Map<DiskClass, ClassProgress.Builder> byClass = new EnumMap<>(DiskClass.class);
 
     /** Searches the volumes. An interrupt aborts the search. */
     static ClassPass ofChunks(Tables tables, Input input) {
         var pass = new ClassPass();
-        if (!input.volumes.isEmpty()) {
-            pass.new Search(tables, input).run();
-        }
+        pass.new Search(tables, input).run();
         return pass;
     }
 
@@ -150,23 +131,27 @@ final class ClassPass {
             }
             DiskClass wanted =
                     volume.classes().wanted(layer != null && !liveFamilies.contains(row.keyId()));
-            int replicas = input.chunks.misplaced(row.replicas(), wanted);
+            MoveChooser chooser = input.chunks.forVolume(volume.classes());
+            if (wanted == volume.classes().main()
+                    && chooser.urgency(row.replicas()) == MoveChooser.FILL) {
+                crossings.add(row, volume.classes());
+            }
+            int replicas = chooser.misplaced(row.replicas(), wanted);
             if (replicas == 0 || !counted.add(chunk.value())) {
                 return;
             }
             boolean canMove =
                     possible.computeIfAbsent(
-                            new Wish(row.replicas(), wanted),
+                            new Wish(row.replicas(), volume.classes(), wanted),
                             _ ->
-                                    input.chunks.toClass(
-                                                    row.replicas(), wanted, 0, input.maintained)
+                                    chooser.toClass(row.replicas(), wanted, 0, input.maintained)
                                             != null);
             long bytes =
                     Math.clamp(
                             fileBytes(at.inode(), layer) - at.index() * volume.chunkBytes(),
                             SectorRun.SECTOR_BYTES,
                             volume.chunkBytes());
-            var found = new Misplaced(chunk, volumeId, wanted, bytes);
+            var found = new Misplaced(chunk, volume, wanted, bytes);
             count(found, 1, replicas, canMove && !input.failed.contains(chunk) ? 0 : 1);
             if (canMove && listed.size() < LISTED_MAX) {
                 listed.add(found);
@@ -200,6 +185,11 @@ final class ClassPass {
                     if (canMove && packs.size() < PACKS_MAX) {
                         packs.add(pack.id());
                     }
+                } else if (pack.diskClass() == DiskClass.NONE
+                        && packs.size() < PACKS_MAX / 2 // The rest is for misplaced ones.
+                        && chooser.choose(pack) instanceof FragmentChooser.FragmentMove move
+                        && move.urgency() == MoveChooser.FILL) {
+                    packs.add(pack.id());
                 }
             }
         }
@@ -214,7 +204,7 @@ final class ClassPass {
 
     /** Adds to the sums of a chunk's volume and class. */
     void count(Misplaced chunk, int chunks, int replicas, int stuck) {
-        add(byVolume, chunk.volume, chunks, replicas * chunk.bytes, stuck);
+        add(byVolume, chunk.volume.id(), chunks, replicas * chunk.bytes, stuck);
         add(byClass, chunk.wanted, chunks, replicas * chunk.bytes, stuck);
     }
 

@@ -139,7 +139,8 @@ public final class Healer {
                         context,
                         nodes,
                         packs,
-                        chunk -> moving.contains(chunk) || moving.waits(chunk));
+                        chunk -> moving.contains(chunk) || moving.waits(chunk),
+                        () -> dueNs = clock.nanoTime());
         nodes.placement().useClasses(classMoves.areUsed());
     }
 
@@ -313,7 +314,8 @@ public final class Healer {
                         leaving,
                         nodes.replacements(),
                         families)
-                .reusing(nodes.placement().copysets());
+                .reusing(nodes.placement().copysets())
+                .crossing(classMoves.crossings());
     }
 
     /**
@@ -505,12 +507,17 @@ public final class Healer {
 
     /** Returns false if no replica of the chunk has to move to another class, or none can now. */
     private boolean moveToClass(ChunkId chunk, MoveChooser chooser, boolean small, long nowNs) {
-        DiskClass wanted = classMoves.wanted(chunk);
-        if (wanted == DiskClass.NONE
+        if (!(classMoves.taken(chunk) instanceof ClassPass.Misplaced found)
                 || moving.isBusy(chunk)
                 || moving.waits(chunk)
                 || !(log.read(tables -> tables.chunk(chunk)) instanceof ChunkRow row)
-                || !(chooser.toClass(row.replicas(), wanted, row.keyId(), nodes.maintained(clock))
+                || families.of(row) != null // Rebalancing would undo the move.
+                || !(chooser.forVolume(found.volume().classes())
+                                .toClass(
+                                        row.replicas(),
+                                        found.wanted(),
+                                        row.keyId(),
+                                        nodes.maintained(clock))
                         instanceof MoveChooser.Move move)) {
             return false;
         }
@@ -519,6 +526,7 @@ public final class Healer {
             return true;
         }
         var reseal = Reseal.move(row.replicas(), move.out(), move.target());
+        moving.onTarget(chunk, move.target());
         // With the few slots of rebalancing, the nodes of the class would often be idle.
         follow(
                 chunk,
@@ -529,7 +537,14 @@ public final class Healer {
                     if (failure != null) {
                         classMoves.onFailed(chunk);
                     } else if (bytes.isPresent()) {
-                        classMoves.onMoved(chunk, chooser.misplaced(reseal.to(), wanted) == 0);
+                        boolean isLast = chooser.misplaced(reseal.to(), found.wanted()) == 0;
+                        classMoves.onMoved(chunk, isLast);
+                        // The next replica may be the only work for its node, so it must not wait
+                        // for a batch.
+                        if (!small && !isLast && bytesPerSecond != 0 && classMoves.hasNext()) {
+                            long endNs = clock.nanoTime();
+                            boolean _ = moveToClass(classMoves.next(), chooser(endNs), true, endNs);
+                        }
                     }
                 });
         return true;

@@ -162,13 +162,13 @@ final class HealingRound {
                     @Override
                     public int urgency(NodeSet nodeSet) {
                         ReplicaSet set = nodeSet.replicas();
-                        return chooser.mayFollow(set) ? MoveChooser.FILL : chooser.urgency(set);
+                        return chooser.mayMoveSome(set) ? MoveChooser.FILL : chooser.urgency(set);
                     }
 
                     @Override
                     public boolean canMove(NodeSet nodeSet) {
                         ReplicaSet set = nodeSet.replicas();
-                        return chooser.mayFollow(set)
+                        return chooser.mayMoveSome(set)
                                 || chooser.obstacle(set) == MoveChooser.Obstacle.NONE;
                     }
 

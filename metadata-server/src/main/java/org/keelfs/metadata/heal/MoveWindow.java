@@ -8,6 +8,7 @@ import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.ChunkId;
+import org.keelfs.model.NodeId;
 import org.keelfs.model.SectorRun;
 import org.keelfs.wire.MessageLimits;
 
@@ -21,6 +22,9 @@ import org.keelfs.wire.MessageLimits;
 final class MoveWindow {
     /** Large moves for each live node: one copies while another changes its set. */
     private static final int LARGE_PER_NODE = 2;
+
+    /** A node copies this many large chunks at a time. Further moves would only hold slots. */
+    private static final int COPIES_PER_TARGET = 4;
 
     /** Small moves for each live node. More would only make each change of a set take longer. */
     private static final int SMALL_PER_NODE = 64;
@@ -56,6 +60,9 @@ final class MoveWindow {
      * disk usage.
      */
     private final SequencedMap<ChunkId, Boolean> waiting = new LinkedHashMap<>();
+
+    /** The new nodes of the moves to a disk class that are in flight or waiting. */
+    private final Map<ChunkId, NodeId> targets = new HashMap<>();
 
     private int nodes;
     private long bytesPerSecond;
@@ -123,6 +130,11 @@ final class MoveWindow {
         waiting.put(chunk, fills);
     }
 
+    /** Makes the move of a chunk, if it is large, wait while its new node is busy. */
+    void onTarget(ChunkId chunk, NodeId target) {
+        targets.put(chunk, target);
+    }
+
     /** Whether the chunk is large and is waiting for a slot. */
     boolean waits(ChunkId chunk) {
         return waiting.containsKey(chunk);
@@ -160,13 +172,33 @@ final class MoveWindow {
      *     stay short
      */
     @Nullable ChunkId takeLarge(boolean quiet) {
-        var first = waiting.firstEntry();
-        if (first == null
+        targets.keySet().removeIf(chunk -> !contains(chunk) && !waits(chunk));
+        ChunkId next = nextLarge();
+        if (next == null
                 || others.size()
-                        >= (quiet || first.getValue() ? (nodes + 1) / 2 : LARGE_PER_NODE * nodes)) {
+                        >= (quiet || waiting.getOrDefault(next, false)
+                                ? (nodes + 1) / 2
+                                : LARGE_PER_NODE * nodes)) {
             return null;
         }
-        waiting.remove(first.getKey());
-        return first.getKey();
+        waiting.remove(next);
+        return next;
+    }
+
+    /**
+     * The oldest waiting chunk whose new node is not known to be busy. A class has few nodes, and
+     * moves would otherwise queue at one while another is idle.
+     */
+    private @Nullable ChunkId nextLarge() {
+        Map<NodeId, Integer> copies = new HashMap<>();
+        for (ChunkId chunk : others.keySet()) {
+            if (targets.get(chunk) instanceof NodeId target) {
+                copies.merge(target, 1, Integer::sum);
+            }
+        }
+        return waiting.keySet().stream()
+                .filter(chunk -> copies.getOrDefault(targets.get(chunk), 0) < COPIES_PER_TARGET)
+                .findFirst()
+                .orElse(null);
     }
 }

@@ -21,6 +21,15 @@ public final class ClassPlacement {
      */
     private static final double FILL_MAX = 0.95;
 
+    /**
+     * A node that is fuller gives existing chunks to the overflow class. The distance from {@link
+     * #FILL_MAX} keeps them from coming straight back.
+     */
+    private static final double OVERFLOW_FILL = 0.975;
+
+    /** More than the chunks that are on their way to one node at a time. */
+    private static final long ARRIVING_BYTES = 2L << 30;
+
     private ClassPlacement() {}
 
     /**
@@ -56,6 +65,24 @@ public final class ClassPlacement {
             return 1;
         }
         return classes.overflow() != DiskClass.NONE && node.fill() > FILL_MAX ? 2 : 0;
+    }
+
+    /** Whether rebalancing may take a replica of a volume to a node of another class. */
+    static boolean mayCross(VolumeClasses classes, Candidate out, Candidate target) {
+        return classes.main() == DiskClass.NONE
+                || (out.diskClass() == classes.main()
+                        && out.fill() > OVERFLOW_FILL
+                        && classes.includes(target.diskClass()));
+    }
+
+    /**
+     * Whether a node is so small that the chunks which come back to it together could make it
+     * overflow again.
+     */
+    static boolean couldOverflowAgain(VolumeClasses classes, Candidate node) {
+        return classes.overflow() != DiskClass.NONE
+                && node.diskClass() == classes.main()
+                && node.freeBytes() < Math.min(ARRIVING_BYTES, node.totalBytes() / 4);
     }
 
     /** Adds the class to the reason for a refusal. */

@@ -33,7 +33,8 @@ public final class FamilyMoves {
         return row.keyId() != row.id().value() || row.frozenEpoch() != 0;
     }
 
-    MoveChooser.@Nullable Move of(ChunkRow row) {
+    /** The move that the family of a chunk has begun, or null. */
+    public MoveChooser.@Nullable Move of(ChunkRow row) {
         return begun.get(row.keyId());
     }
 

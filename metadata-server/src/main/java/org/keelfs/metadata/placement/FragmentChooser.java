@@ -343,10 +343,12 @@ public final class FragmentChooser {
         }
         List<Candidate> staying = others(pack, out.node());
         var rest = new Spread(staying);
+        // The packs of a whole node set, which have no id here, may have any class.
+        boolean mayCross = pack.diskClass() == DiskClass.NONE && pack.id() != 0;
         return emptier.stream()
                 .filter(
                         node ->
-                                node.diskClass() == out.diskClass()
+                                (mayCross || node.diskClass() == out.diskClass())
                                         && !Placement.isAmong(staying, node)
                                         && rest.inRackOf(node) <= rest.inRackOf(out)
                                         && rest.onHostOf(node) <= rest.onHostOf(out))

@@ -16,6 +16,7 @@ import org.keelfs.model.DiskClass;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.VolumeClasses;
 
 /**
  * Decides which chunks have a replica that must move, which of them is the most urgent one, and
@@ -71,6 +72,12 @@ public final class MoveChooser {
     private final Spread available;
     private final FamilyMoves families;
     private Copysets copysets = new Copysets(List.of());
+    private Crossings crossings = new Crossings();
+
+    /** Null if the volume of the chunks is not known. Rebalancing then stays within a class. */
+    private @Nullable VolumeClasses classes;
+
+    private final Map<VolumeClasses, MoveChooser> byClasses = new HashMap<>();
 
     /**
      * Maximum number of families being moved at once. More could make the emptier disk the fuller
@@ -144,6 +151,32 @@ public final class MoveChooser {
         return this;
     }
 
+    /** Lets rebalancing take these chunks to other classes. Returns this chooser. */
+    public MoveChooser crossing(Crossings found) {
+        crossings = found;
+        return this;
+    }
+
+    /** The chooser for the chunks of a volume with these classes. */
+    public MoveChooser forVolume(VolumeClasses ofVolume) {
+        return byClasses.computeIfAbsent(
+                ofVolume,
+                _ -> {
+                    var chooser =
+                            new MoveChooser(
+                                    nodes.values(), usable, leaving, replacements, families);
+                    chooser.classes = ofVolume;
+                    return chooser.reusing(copysets);
+                });
+    }
+
+    /** A chunk changes its class only if no move within its class is due. */
+    private MoveChooser forChunk(ChunkRow row) {
+        return urgency(row.replicas()) > FILL && crossings.of(row.id()) instanceof VolumeClasses own
+                ? forVolume(own)
+                : this;
+    }
+
     /** How soon a replica of a chunk on these nodes has to move. */
     public int urgency(ReplicaSet replicas) {
         return known.computeIfAbsent(replicas, this::urgencyOf);
@@ -154,7 +187,7 @@ public final class MoveChooser {
      * time.
      */
     public int urgency(ChunkRow row) {
-        int urgency = urgency(row.replicas());
+        int urgency = forChunk(row).urgency(row.replicas());
         if (urgency < FILL || !FamilyMoves.hasRelatives(row)) {
             return urgency;
         }
@@ -169,9 +202,13 @@ public final class MoveChooser {
         return families.count() < familiesMax;
     }
 
-    /** Whether some chunks on these nodes may have to follow their family to an emptier disk. */
-    public boolean mayFollow(ReplicaSet replicas) {
-        return urgency(replicas) >= FILL && families.concern(replicas);
+    /**
+     * Whether only some chunks on these nodes may have to move to an emptier disk, because they
+     * follow their family or may change their class.
+     */
+    public boolean mayMoveSome(ReplicaSet replicas) {
+        return urgency(replicas) >= FILL
+                && (families.concern(replicas) || crossings.concern(replicas));
     }
 
     /** The move by which a chunk follows its family, or null. */
@@ -229,7 +266,7 @@ public final class MoveChooser {
 
     /** What keeps this chunk from moving, allowing for a move that follows its family. */
     public Obstacle obstacle(ChunkRow row) {
-        return following(row) == null ? obstacle(row.replicas()) : Obstacle.NONE;
+        return following(row) == null ? forChunk(row).obstacle(row.replicas()) : Obstacle.NONE;
     }
 
     private Obstacle obstacleOf(ReplicaSet replicas) {
@@ -257,15 +294,16 @@ public final class MoveChooser {
      */
     public @Nullable Move choose(ChunkRow row) {
         if (!FamilyMoves.hasRelatives(row)) {
-            return choose(row.replicas(), row.id().value());
+            return forChunk(row).choose(row.replicas(), row.id().value());
         }
         Move following = following(row);
         return following != null
                 ? following
-                : choose(
-                        row.replicas(),
-                        row.keyId(),
-                        usable.stream().map(Candidate::unused).toList());
+                : forChunk(row)
+                        .choose(
+                                row.replicas(),
+                                row.keyId(),
+                                usable.stream().map(Candidate::unused).toList());
     }
 
     /**
@@ -340,6 +378,11 @@ public final class MoveChooser {
         List<Candidate> targets =
                 ClassPlacement.withRoom(wanted, usable).stream()
                         .filter(node -> !maintained.contains(node.node()))
+                        .filter(
+                                node ->
+                                        classes == null
+                                                || !ClassPlacement.couldOverflowAgain(
+                                                        classes, node))
                         .map(Candidate::unused)
                         .toList();
         var spread = new Spread(members);
@@ -441,9 +484,10 @@ public final class MoveChooser {
         return out.alive() && out.fill() - target.fill() > FILL_DIFFERENCE_MAX;
     }
 
-    private static boolean evensOut(List<Candidate> members, Candidate out, Candidate target) {
+    private boolean evensOut(List<Candidate> members, Candidate out, Candidate target) {
         return isFuller(out, target)
-                && out.diskClass() == target.diskClass()
+                && (out.diskClass() == target.diskClass()
+                        || (classes != null && ClassPlacement.mayCross(classes, out, target)))
                 && Placement.mayReplace(members, out.node(), target)
                 && !new Spread(members).isWiderThan(with(members, out.node(), target));
     }

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import org.junit.jupiter.api.Test;
 import org.keelfs.model.ChunkId;
+import org.keelfs.model.NodeId;
 import org.keelfs.wire.MessageLimits;
 
 final class MoveWindowTest {
@@ -54,6 +55,20 @@ final class MoveWindowTest {
         assertEquals(32 - 8, beginSmall(false), "4 MiB in flight");
         window.resize(1_000, Long.MAX_VALUE);
         assertEquals(MessageLimits.SMALL_MOVES_MAX - 32, beginSmall(false));
+    }
+
+    @Test
+    void movesToABusyNodeOfAClassLeaveThePlacesToOthers() {
+        window.resize(4, RATE);
+        findLarge(8, false);
+        for (int chunk = 1; chunk <= 7; chunk++) {
+            window.onTarget(new ChunkId(chunk), new NodeId(chunk == 7 ? 2 : 1));
+        }
+        assertEquals(6, beginLarge(false));
+        assertTrue(window.waits(new ChunkId(5)) && window.waits(new ChunkId(6)));
+        window.onEnded(new ChunkId(1));
+        assertEquals(1, beginLarge(false));
+        assertTrue(window.contains(new ChunkId(5)));
     }
 
     @Test

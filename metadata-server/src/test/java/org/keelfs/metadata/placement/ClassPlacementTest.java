@@ -117,6 +117,33 @@ final class ClassPlacementTest {
     }
 
     @Test
+    void aSmallDiskTakesChunksBackOnlyIfSeveralFit() {
+        var overflowing = new VolumeClasses(DiskClass.SSD, DiskClass.HDD, DiskClass.NONE);
+        var set = new ReplicaSet(List.of(new NodeId(2)));
+        for (long freeMib : List.of(200L, 600L)) {
+            List<Candidate> all =
+                    List.of(
+                            new Candidate(
+                                    new NodeId(1),
+                                    "n",
+                                    "r",
+                                    "h",
+                                    freeMib << 20,
+                                    2L << 30,
+                                    0,
+                                    true,
+                                    DiskClass.SSD),
+                            node(2, 2, 2, 0.5, true, DiskClass.HDD));
+            var chooser = new MoveChooser(all, all, Set.of(), Map.of());
+            assertNotNull(chooser.forVolume(SSD).toClass(set, DiskClass.SSD, 0, Set.of()));
+            assertEquals(
+                    freeMib == 600,
+                    chooser.forVolume(overflowing).toClass(set, DiskClass.SSD, 0, Set.of())
+                            != null);
+        }
+    }
+
+    @Test
     void aChangeLeavesWhatNewChunksNeed() {
         var small =
                 new Candidate(

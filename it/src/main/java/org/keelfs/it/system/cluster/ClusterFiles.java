@@ -81,7 +81,7 @@ public final class ClusterFiles {
         return directory.resolve("data").resolve(name);
     }
 
-    Path password() {
+    public Path password() {
         return directory.resolve("secret").resolve(PASSWORD);
     }
 
