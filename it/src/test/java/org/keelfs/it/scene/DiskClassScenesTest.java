@@ -195,7 +195,7 @@ final class DiskClassScenesTest {
             VirtualTime.sleep(2 * S);
             assertEquals(ofAll, shell.freeBytes(), GIB);
             writeFiles(shell, 5, 15);
-            awaitStored(run, 35, 10);
+            awaitStored(run, 30, 15); // The older replicas leave the full node too.
             assertEquals("", cluster.status().getUnwritable());
         }
         awaitStored(run, 45, 0);
