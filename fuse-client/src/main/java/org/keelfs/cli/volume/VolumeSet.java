@@ -96,7 +96,12 @@ final class VolumeSet implements Callable<Integer> {
                 announce(Plural.of(count, "replica"));
             }
             if (classes.isGiven()) {
-                announce(ClassChange.describe(VolumeCommand.find(server, name)));
+                String target = ClassChange.describe(VolumeCommand.find(server, name));
+                if (classes.movesData()) {
+                    announce(target);
+                } else {
+                    System.err.printf("the volume %s has %s%n", name, target);
+                }
             }
             if (!noWait && replicas != null) {
                 awaitReplicas(server, count);
