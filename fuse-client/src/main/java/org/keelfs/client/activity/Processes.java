@@ -92,7 +92,7 @@ public final class Processes {
     }
 
     /** Returns whether this is the real user ID of a thread. False if the thread has exited. */
-    static boolean belongsTo(int thread, int uid) {
+    public static boolean belongsTo(int thread, int uid) {
         try {
             String real = status(thread).getOrDefault("Uid", "").split("\\s", 2)[0];
             return real.equals(Integer.toUnsignedString(uid));

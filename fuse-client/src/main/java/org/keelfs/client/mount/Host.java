@@ -43,8 +43,10 @@ final class Host {
 
     /** Whether the caller is root or the user of this process, and is in no other container. */
     static boolean isOwner(Call call) {
-        int uid = call.caller().uid();
-        return (uid == 0 || uid == ownId("unix:uid")) && Processes.sharesPidNamespace(call.pid());
+        // The call has the identity that the session gives its caller, not the local one.
+        int thread = call.pid();
+        return (Processes.belongsTo(thread, 0) || Processes.belongsTo(thread, ownId("unix:uid")))
+                && Processes.sharesPidNamespace(thread);
     }
 
     /** The uid or gid of this process: that of its directory in proc(5). */
