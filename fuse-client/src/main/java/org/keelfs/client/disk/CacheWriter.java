@@ -233,6 +233,9 @@ final class CacheWriter {
         if (sizes.capacity == 0) {
             return "less than a tenth of its disk is free";
         }
+        if (sizes.pinned > sizes.capacity) {
+            return "pinned files take more than its size: drop some, or give it more space";
+        }
         return problem instanceof Problem(String text, long atNs)
                         && System.nanoTime() - atNs < PROBLEM_NS
                 ? text

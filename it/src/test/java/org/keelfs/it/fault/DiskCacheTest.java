@@ -137,6 +137,16 @@ final class DiskCacheTest {
     }
 
     @Test
+    void pinsThatExceedASmallerCacheAreReported() {
+        run(
+                """
+                make file 140M; cached 1G; cache 0 warm --pin $C/file
+                cached 128M; cache 8 status $D/mnt3; says 'pinned files take more than its size'
+                cache 0 drop $C/file; cache 0 status $D/mnt3
+                """);
+    }
+
+    @Test
     void aBadDiskCostsOnlySpeed() {
         run(
                 """
