@@ -104,7 +104,7 @@ public record ClassReport(
 
     /** Says what the chunks need that cannot move. */
     public static String obstacle(ClassProgress misplaced, String target) {
-        return "%s cannot move to %s: it needs nodes with 5 %% of free space on enough hosts and racks, and all replicas must be up"
+        return "%s cannot move to %s: it needs nodes with 5 %% of free space (with overflow also 2 GiB, or a quarter of a smaller disk) on enough hosts and racks, and all replicas must be up"
                 .formatted(Plural.of(misplaced.getStuckChunks(), "chunk"), target);
     }
 }
