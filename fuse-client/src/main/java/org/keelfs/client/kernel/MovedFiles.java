@@ -1,7 +1,7 @@
 package org.keelfs.client.kernel;
 
-import com.github.benmanes.caffeine.cache.Caffeine;
 import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicReferenceArray;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -38,12 +38,7 @@ public final class MovedFiles {
     private final AtomicReferenceArray<@Nullable ToldName> told = new AtomicReferenceArray<>(SLOTS);
 
     /** By thread, the old name that its rename has kept from being dropped. */
-    private final Map<Integer, ToldName> undropped =
-            Caffeine.newBuilder()
-                    .maximumSize(1_024)
-                    .executor(Runnable::run)
-                    .<Integer, ToldName>build()
-                    .asMap();
+    private final Map<Integer, ToldName> undropped = new ConcurrentHashMap<>();
 
     private final LatestLookups latestLookups;
     private final KernelCache kernel;
@@ -117,6 +112,8 @@ public final class MovedFiles {
      */
     public void dropOldName(Call call, ToldName old, ToldName found, Predicate<ToldName> isAbsent) {
         if (!drop(call, old, isAbsent) && kernel.repeatsAfterStale(call.pid())) {
+            // A thread that is killed before its retry leaves its entry.
+            undropped.keySet().removeIf(thread -> SystemCall.hasLeft(thread, SystemCall.UNKNOWN));
             undropped.put(call.pid(), old);
             onTold(found.inode, found.parent, found.name);
             // Even a retry without a path to look up then sends a request before it locks.
